@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/commands/alert"
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/commandtest"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/commandtest"
 	"pgsqlms/metadata"
 )
 

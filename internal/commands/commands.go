@@ -9,18 +9,18 @@ import (
 
 	"pgsqlms/internal/commands/alert"
 	"pgsqlms/internal/commands/check"
-	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/config"
 	"pgsqlms/internal/commands/drill"
 	"pgsqlms/internal/commands/explain"
 	"pgsqlms/internal/commands/failover"
 	"pgsqlms/internal/commands/http"
-	"pgsqlms/internal/commands/pause"
 	"pgsqlms/internal/commands/rejoin"
 	"pgsqlms/internal/commands/remove"
 	"pgsqlms/internal/commands/report"
 	"pgsqlms/internal/commands/restart"
-	"pgsqlms/internal/commands/setupcmd"
+	"pgsqlms/internal/commands/setup/setupcmd"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/poolpause"
 	"pgsqlms/internal/commands/site"
 	"pgsqlms/internal/commands/status"
 	"pgsqlms/internal/commands/switchover"
@@ -92,7 +92,7 @@ func Mistyped(args, env []string) bool {
 }
 
 func find(name string) (cli.Command, bool) {
-	all := append(commands(), pause.Command(), http.SourceCommand(), rejoin.RepairCommand(setupcmd.Rebuild))
+	all := append(commands(), poolpause.Command(), http.SourceCommand(), rejoin.RepairCommand(setupcmd.Rebuild))
 	n := slices.IndexFunc(all, func(c cli.Command) bool { return c.Name == name })
 	if n < 0 {
 		return cli.Command{}, false

@@ -14,10 +14,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/commandtest"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/commands/status"
-	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/metadata"
 )

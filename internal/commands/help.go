@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/shared/cli"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/metadata"
 )

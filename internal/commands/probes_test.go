@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/commands/check"
-	"pgsqlms/internal/commands/commandtest"
 	"pgsqlms/internal/commands/restart"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/survey"
 )
 
 // plainFacts are the fields that are no probes, or that have their error beside them under another name.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/survey"
 )
 
 // remediesOf returns what completes the remedies of a call. A call without --resource needs none, unless the command

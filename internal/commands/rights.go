@@ -5,14 +5,14 @@ import (
 	"context"
 	"slices"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/metadata"
 )
 
 // internalCommands are started by Pacemaker, systemd or this program, each as the user that it needs.
-var internalCommands = []string{"alert", "http", pause.ProcessName, metadata.RepairProcess}
+var internalCommands = []string{"alert", "http", poolpause.ProcessName, metadata.RepairProcess}
 
 // pacemakerCommands answer from what Pacemaker knows if PostgreSQL cannot be asked. Alert hooks run them, as hacluster.
 var pacemakerCommands = []string{"history", "explain"}

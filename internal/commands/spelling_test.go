@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/shared/cli"
 	"pgsqlms/internal/commands/switchover"
 )
 

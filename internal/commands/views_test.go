@@ -7,12 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/commands/check"
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/explain"
 	"pgsqlms/internal/commands/rejoin/assess"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/commands/status"
-	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/crm"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/rejoin/assess"
+	"pgsqlms/internal/commands/shared/diagnosis"
 )
 
 // assertExplains checks that table has a complete row for each of names, and no other.
@@ -58,7 +58,7 @@ func TestEveryCheckIsExplained(t *testing.T) {
 	}
 	files, err := filepath.Glob("../../internal/commands/check/*.go")
 	require.NoError(t, err)
-	for _, name := range append(files, "../../internal/commands/diagnosis/clone.go", "../../internal/commands/diagnosis/fencing.go") {
+	for _, name := range append(files, "../../internal/commands/shared/diagnosis/clone.go", "../../internal/commands/shared/diagnosis/fencing.go") {
 		if !strings.HasSuffix(name, "_test.go") {
 			names = append(names, checksIn(t, name)...)
 		}

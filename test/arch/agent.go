@@ -34,7 +34,7 @@ var agentFloors = [][]string{
 // belowAgent are the other packages of ours that the agent's may import.
 var belowAgent = []string{
 	"internal/crm", "internal/election", "internal/ocf", "internal/pg", "internal/pg/hostlist", "internal/pg/logical",
-	"internal/pg/readiness", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/route", "internal/pg/settings",
+	"internal/pg/readiness", "internal/pg/newdata", "internal/pg/restored", "internal/pg/route", "internal/pg/settings",
 	"internal/pg/unlogged", "internal/pg/volumes", "internal/pg/wal", "internal/pg/walcopy", "internal/pgbouncer",
 	"internal/resource/nodereport", "internal/resource/parameters", "internal/resource/topology",
 	"internal/store/journal", "internal/store/recordfile", "internal/sys/background", "internal/sys/failpoint",

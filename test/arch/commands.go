@@ -7,27 +7,28 @@ import (
 
 const (
 	commandsRoot = "internal/commands"
-	commandsTest = commandsRoot + "/commandtest"
+	commandsTest = commandsRoot + "/shared/commandtest"
 )
 
 // commandsFloors are the packages that commands import, from the bottom up. Each imports only from the floors below its
 // own. All other commands stand above them, so a new one needs no entry.
 var commandsFloors = [][]string{
-	{"cli", "rejoin/assess"},
-	{"procedure", "rejoin/repair"},
-	{"pause", "alert", "status"},
+	{"shared/cli", "rejoin/assess"},
+	{"shared/procedure", "rejoin/repair"},
+	{"shared/poolpause", "alert", "status"},
 	{"switchover", "config"},
 }
 
 // belowCommands are the other packages of ours that the commands may import.
 var belowCommands = []string{
-	"internal/commands/diagnosis", "internal/commands/forecast", "internal/commands/history",
-	"internal/commands/httpserver", "internal/commands/seniority", "internal/commands/setup",
+	"internal/commands/shared/diagnosis", "internal/commands/shared/forecast", "internal/commands/shared/rolechanges",
+	"internal/commands/http/httpserver", "internal/commands/shared/seniority", "internal/commands/setup",
 	"internal/commands/setup/adopt",
 	"internal/commands/setup/leave", "internal/commands/setup/local", "internal/commands/setup/pcs",
-	"internal/commands/setup/plan", "internal/commands/survey", "internal/commands/writer", "internal/crm",
+	"internal/commands/setup/plan", "internal/commands/shared/survey", "internal/commands/shared/writer",
+	"internal/crm",
 	"internal/election", "internal/ocf", "internal/pg", "internal/pg/conftext", "internal/pg/conninfo",
-	"internal/pg/libpq", "internal/pg/logical", "internal/pg/readiness", "internal/pg/rejoin", "internal/pg/restored",
+	"internal/pg/libpq", "internal/pg/logical", "internal/pg/readiness", "internal/pg/newdata", "internal/pg/restored",
 	"internal/pg/safefile", "internal/pg/settings", "internal/pg/unlogged", "internal/pg/volumes", "internal/pg/wal",
 	"internal/pg/wording", "internal/pgbouncer", "internal/resource/nodereport", "internal/resource/parameters",
 	"internal/resource/topology", "internal/store/journal", "internal/sys/background", "internal/sys/runner",

@@ -17,17 +17,17 @@ var mayLookUp = regexp.MustCompile(`\b(net\.(Lookup|Resolve|DefaultResolver|Dial
 
 // withoutLookup lists the files that use such a function, and why it looks nothing up there.
 var withoutLookup = map[string]string{
-	"internal/commands/httpserver/source.go":     "a Unix socket",
-	"internal/pg/libpq/config.go":                "LookupFunc is replaced",
-	"internal/ocf/log.go":                        "a Unix socket",
-	"internal/commands/check/factshealth.go":     "a Unix socket or an IP address",
-	"internal/commands/drill/client.go":          "the dialer is passed to package names",
-	"internal/pg/actualaddress.go":               "a result of LookupFunc",
-	"internal/pg/conninfo/client.go":             "a result of LookupFunc",
-	"internal/pg/conninfo/ownaddress.go":         "a result of LookupFunc",
-	"internal/pg/remote/awaitprimary.go":         "a result of LookupFunc",
-	"internal/commands/setup/pcs/pcs.go":         "the dialer is passed to package names",
-	"internal/commands/setup/network/network.go": "an IP address",
+	"internal/commands/http/httpserver/source.go": "a Unix socket",
+	"internal/pg/libpq/config.go":                 "LookupFunc is replaced",
+	"internal/ocf/log.go":                         "a Unix socket",
+	"internal/commands/check/factshealth.go":      "a Unix socket or an IP address",
+	"internal/commands/drill/client.go":           "the dialer is passed to package names",
+	"internal/pg/actualaddress.go":                "a result of LookupFunc",
+	"internal/pg/conninfo/client.go":              "a result of LookupFunc",
+	"internal/pg/conninfo/ownaddress.go":          "a result of LookupFunc",
+	"internal/pg/remote/awaitprimary.go":          "a result of LookupFunc",
+	"internal/commands/setup/pcs/pcs.go":          "the dialer is passed to package names",
+	"internal/commands/setup/network/network.go":  "an IP address",
 }
 
 // Any other lookup would wait for a dead name server, within a timeout that does not allow for that.

@@ -14,7 +14,7 @@ var partsOfPg = map[string][]string{
 	},
 	"internal/pg/datadir": {
 		"internal/pg/conftext", "internal/pg/libpq", "internal/pg/process", "internal/pg/safefile",
-		"internal/pg/serverlog", "internal/pg/shellwords", "internal/pg/textparse", "internal/pg/wal",
+		"internal/pg/serverlog", "internal/text/shellwords", "internal/pg/textparse", "internal/pg/wal",
 		"internal/pg/walfile", "internal/sys/runner", "internal/text/pattern",
 	},
 }

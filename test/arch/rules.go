@@ -19,13 +19,14 @@ const (
 // here is refused: give it a place first.
 var mayImport = map[string][]string{
 	"cmd/pgsqlms": {
-		"internal/agent", "internal/commands", "internal/commands/alert", "internal/commands/cli", "internal/crm",
+		"internal/agent", "internal/commands", "internal/commands/alert", "internal/commands/shared/cli",
+		"internal/crm",
 		"internal/election", "internal/ocf", "internal/pg", "internal/pg/wal", "internal/store/recordfile",
 		"internal/sys/runner", "internal/virtualip", "metadata", "internal/commands/leasing", "internal/sys/background",
 	},
 
 	"internal/commands/leasing": {
-		"internal/commands/survey", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
+		"internal/commands/shared/survey", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
 		"internal/resource/lease", "internal/store/journal", "internal/sys/background", "internal/sys/gate",
 		"internal/sys/runner", "internal/virtualip", "metadata", "internal/resource/nodereport",
 	},
@@ -38,27 +39,28 @@ var mayImport = map[string][]string{
 		"internal/sys/background", "internal/store/recordfile", "internal/ocf", "internal/sys/runner", "metadata",
 	},
 
-	"internal/commands/httpserver": {
-		"internal/commands/survey", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
+	"internal/commands/http/httpserver": {
+		"internal/commands/shared/survey", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
 		"internal/pg/wal", "internal/resource/topology", "internal/store/recordfile", "internal/sys/runner", "metadata",
 	},
-	"internal/commands/seniority": {
-		"internal/commands/survey", "internal/crm", "internal/pg/safefile", "internal/store/recordfile",
+	"internal/commands/shared/seniority": {
+		"internal/commands/shared/survey", "internal/crm", "internal/pg/safefile", "internal/store/recordfile",
 		"internal/sys/runner",
 	},
 	"internal/commands/setup": {
 		"internal/pg/blocks", "internal/pg/follow", "internal/resource/lease",
-		"internal/commands/diagnosis", "internal/commands/setup/hba", "internal/commands/setup/host",
+		"internal/commands/shared/diagnosis", "internal/commands/setup/hba", "internal/commands/setup/host",
 		"internal/commands/setup/local", "internal/commands/setup/network", "internal/commands/setup/pcs",
-		"internal/commands/setup/plan", "internal/commands/survey", "internal/crm", "internal/election", "internal/ocf",
+		"internal/commands/setup/plan", "internal/commands/shared/survey", "internal/crm", "internal/election",
+		"internal/ocf",
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hostlist", "internal/pg/libpq",
-		"internal/pg/logical", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings",
+		"internal/pg/logical", "internal/pg/newdata", "internal/pg/safefile", "internal/pg/settings",
 		"internal/pg/unlogged", "internal/pg/volumes", "internal/pg/wal", "internal/resource/parameters",
 		"internal/resource/topology", "internal/store/recordfile", "internal/sys/runner", "internal/text/console",
 		"internal/virtualip", "metadata",
 	},
 	"internal/commands/setup/adopt": {
-		"internal/commands/diagnosis", "internal/commands/setup", "internal/commands/setup/local",
+		"internal/commands/shared/diagnosis", "internal/commands/setup", "internal/commands/setup/local",
 		"internal/commands/setup/plan", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
 		"internal/pg/conftext", "internal/pg/settings", "internal/pg/unlogged", "internal/pg/wal",
 		"internal/resource/nodereport", "internal/store/journal", "internal/store/recordfile", "internal/text/console",
@@ -72,7 +74,8 @@ var mayImport = map[string][]string{
 		"internal/text/console", "metadata",
 	},
 	setupTest: {
-		"internal/commands/diagnosis", "internal/commands/setup/local", "internal/commands/setup/plan", "internal/crm",
+		"internal/commands/shared/diagnosis", "internal/commands/setup/local", "internal/commands/setup/plan",
+		"internal/crm",
 		"internal/pg", "internal/pg/pgtest", "internal/sys/runner",
 	},
 	"internal/commands/setup/hba": {
@@ -89,8 +92,8 @@ var mayImport = map[string][]string{
 		"internal/sys/systemd", "internal/text/console", "internal/resource/lease",
 	},
 	"internal/commands/setup/plan": {
-		"internal/commands/diagnosis", "internal/commands/setup/local", "internal/crm", "internal/pg/conftext",
-		"internal/pg/rejoin", "internal/pg/safefile", "internal/sys/runner", "internal/text/console",
+		"internal/commands/shared/diagnosis", "internal/commands/setup/local", "internal/crm", "internal/pg/conftext",
+		"internal/pg/newdata", "internal/pg/safefile", "internal/sys/runner", "internal/text/console",
 	},
 	"internal/commands/setup/local": {
 		"internal/crm", "internal/pg", "internal/resource/parameters", "internal/sys/runner", "internal/sys/systemd",
@@ -98,21 +101,22 @@ var mayImport = map[string][]string{
 	},
 	"internal/commands/setup/network": {"internal/pg/remote"},
 
-	"internal/commands/diagnosis": {
-		"internal/commands/history", "internal/commands/survey", "internal/crm", "internal/election", "internal/ocf",
-		"internal/pg", "internal/pg/libpq", "internal/pg/logical", "internal/pg/readiness", "internal/pg/rejoin",
+	"internal/commands/shared/diagnosis": {
+		"internal/commands/shared/rolechanges", "internal/commands/shared/survey", "internal/crm", "internal/election",
+		"internal/ocf",
+		"internal/pg", "internal/pg/libpq", "internal/pg/logical", "internal/pg/readiness", "internal/pg/newdata",
 		"internal/pg/restored", "internal/pg/settings", "internal/pg/unlogged", "internal/pg/wal",
 		"internal/resource/nodereport", "internal/resource/parameters", "internal/resource/topology",
 		"internal/store/journal", "internal/sys/systemd", "internal/text/console", "metadata", "internal/pg/follow",
 	},
-	"internal/commands/forecast": {
-		"internal/commands/diagnosis", "internal/commands/survey", "internal/crm", "internal/election",
+	"internal/commands/shared/forecast": {
+		"internal/commands/shared/diagnosis", "internal/commands/shared/survey", "internal/crm", "internal/election",
 		"internal/pg/settings", "internal/pg/wal", "internal/text/console", "metadata",
 	},
-	"internal/commands/writer": {"internal/pg/libpq"},
-	"internal/commands/survey": {
-		"internal/commands/history", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
-		"internal/pg/conninfo", "internal/pg/libpq", "internal/pg/readiness", "internal/pg/rejoin",
+	"internal/commands/shared/writer": {"internal/pg/libpq"},
+	"internal/commands/shared/survey": {
+		"internal/commands/shared/rolechanges", "internal/crm", "internal/election", "internal/ocf", "internal/pg",
+		"internal/pg/conninfo", "internal/pg/libpq", "internal/pg/readiness", "internal/pg/newdata",
 		"internal/pg/restored", "internal/pg/safefile", "internal/pg/settings", "internal/pg/unlogged",
 		"internal/pg/volumes", "internal/pg/wal", "internal/resource/nodereport", "internal/resource/parameters",
 		"internal/resource/topology", "internal/store/journal", "internal/sys/runner", "internal/sys/systemd",
@@ -124,7 +128,7 @@ var mayImport = map[string][]string{
 
 	"internal/sys/background": {"internal/store/journal", "internal/sys/runner", "metadata"},
 
-	"internal/commands/history": {
+	"internal/commands/shared/rolechanges": {
 		"internal/crm", "internal/election", "internal/pg", "internal/pg/wal", "internal/store/journal",
 	},
 
@@ -140,7 +144,7 @@ var mayImport = map[string][]string{
 
 	"internal/pg": {
 		"internal/pg/conninfo", "internal/pg/process", "internal/pg/walfile", "internal/pg/safefile",
-		"internal/pg/serverlog", "internal/pg/limits", "internal/pg/shellwords", "internal/pg/textparse",
+		"internal/pg/serverlog", "internal/pg/limits", "internal/text/shellwords", "internal/pg/textparse",
 		"internal/pg/libpq", "internal/sys/runner", "internal/pg/wal", "internal/text/pattern",
 	},
 	"internal/pg/logical": {
@@ -148,9 +152,9 @@ var mayImport = map[string][]string{
 		"internal/text/pattern",
 	},
 	"internal/pg/relay": {"internal/pg/libpq", "internal/pg/query", "internal/sys/runner"},
-	"internal/pg/rejoin": {
+	"internal/pg/newdata": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/relay", "internal/pg/safefile", "internal/pg/serverlog",
-		"internal/pg/shellwords", "internal/pg/volumes", "internal/pg/wal", "internal/pg/walfile",
+		"internal/text/shellwords", "internal/pg/volumes", "internal/pg/wal", "internal/pg/walfile",
 		"internal/sys/runner", "internal/text/pattern", "internal/text/shell",
 	},
 	"internal/pg/blocks": {
@@ -171,7 +175,7 @@ var mayImport = map[string][]string{
 		"internal/sys/runner", "internal/pg/volumes", "internal/pg/wal"},
 	"internal/pg/settings": {
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hook", "internal/pg/restored",
-		"internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/pg/unlogged",
+		"internal/pg/safefile", "internal/pg/serverlog", "internal/text/shellwords", "internal/pg/unlogged",
 		"internal/pg/volumes", "internal/sys/runner", "internal/text/console", "internal/text/pattern",
 	},
 	"internal/pg/unlogged": {
@@ -197,7 +201,7 @@ var mayImport = map[string][]string{
 	"internal/pg/serverlog":        {"internal/sys/runner", "internal/pg/wording"},
 	"internal/pg/wording":          {"internal/text/pattern", "internal/text/secret"},
 	"internal/pg/conftext":         nil,
-	"internal/pg/shellwords":       nil,
+	"internal/text/shellwords":     nil,
 	"internal/pg/textparse":        nil,
 	"internal/sys/names/namestest": nil,                     // for tests only
 	"internal/pg/pgtest":           {"internal/sys/runner"}, // for tests only
@@ -245,12 +249,13 @@ var onlyIn = map[string][]string{
 	// read the output of programs, never our own words
 	"regexp": {"internal/text/pattern", "internal/crm", "metadata"},
 	"github.com/jackc/pgx": {
-		"internal/commands/writer", "internal/pg", "internal/pg/conninfo", "internal/pg/libpq", "internal/pg/query",
+		"internal/commands/shared/writer", "internal/pg", "internal/pg/conninfo", "internal/pg/libpq",
+		"internal/pg/query",
 		"internal/pg/relay", "internal/pg/remote", "internal/pg/walcopy", "internal/pgbouncer",
 	},
 	"github.com/beevik/etree":         {"internal/crm"},
 	"github.com/vishvananda":          {"internal/virtualip"},
-	"golang.org/x/term":               {"internal/commands/setupcmd"},
+	"golang.org/x/term":               {"internal/commands/setup/setupcmd"},
 	"github.com/spf13":                {"internal/commands"},
 	"github.com/stretchr/testify":     {agentTest, commandsTest, setupTest},
 	"github.com/rogpeppe/go-internal": nil,
@@ -259,10 +264,10 @@ var onlyIn = map[string][]string{
 
 // never names what a package must do without, for a reason of its own.
 var never = map[string][]string{
-	"internal/commands/rejoin/repair": {"os", "net"},         // the simulator calls it
-	"internal/election":               {"os", "time", "net"}, // decisions: no input and output, no clock
-	"internal/commands/forecast":      {"os", "net"},         // the simulator calls it
-	"internal/commands/diagnosis":     {"os", "net"},         // a survey is all that it knows
+	"internal/commands/rejoin/repair":    {"os", "net"},         // the simulator calls it
+	"internal/election":                  {"os", "time", "net"}, // decisions: no input and output, no clock
+	"internal/commands/shared/forecast":  {"os", "net"},         // the simulator calls it
+	"internal/commands/shared/diagnosis": {"os", "net"},         // a survey is all that it knows
 }
 
 // imported is one import as it stands in a file.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/forecast"
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/forecast"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/internal/commands/status"
-	"pgsqlms/internal/commands/writer"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/lab"

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/workload"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"

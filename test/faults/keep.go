@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/test/lab"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 )
 
 // Only what was under way at the freeze is a late answer. What a thawed primary is sent afterwards and acknowledges

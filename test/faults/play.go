@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/workload"

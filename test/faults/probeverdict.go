@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 )
 
 // commitsWait is I10. A probe that another fault has spoiled proves nothing, but the last one meets no fault.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/workload"

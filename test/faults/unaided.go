@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/shared/cli"
 	"pgsqlms/internal/commands/status"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/workload"

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/test/lab"
 )
 
@@ -26,7 +26,7 @@ func fetchesWithoutSync(t *testing.T, db *pg.Instance, program string) (file str
 func TestACloneOutlastsAPowerLoss(t *testing.T) {
 	disk, db := newData(t)
 	file, primary := fetchesWithoutSync(t, db, "pg_basebackup")
-	require.NoError(t, rejoin.Of(db).Clone(t.Context(), rejoin.Clone{From: primary, Stall: lab.HangLimit}))
+	require.NoError(t, newdata.Of(db).Clone(t.Context(), newdata.Clone{From: primary, Stall: lab.HangLimit}))
 	require.NoError(t, disk.PowerCycle(t.Context()))
 	requireText(t, "fetched", file)
 }
@@ -34,8 +34,8 @@ func TestACloneOutlastsAPowerLoss(t *testing.T) {
 func TestARewindOutlastsAPowerLoss(t *testing.T) {
 	disk, db := newData(t)
 	file, primary := fetchesWithoutSync(t, db, "pg_rewind")
-	repair(t, db, func(p *rejoin.InPlace) {
-		require.NoError(t, p.Begin(t.Context(), rejoin.WALSelection{}, nil))
+	repair(t, db, func(p *newdata.InPlace) {
+		require.NoError(t, p.Begin(t.Context(), newdata.WALSelection{}, nil))
 		require.NoError(t, p.Rewind(t.Context(), primary, lab.HangLimit, nil))
 	})
 	require.NoError(t, disk.PowerCycle(t.Context()))

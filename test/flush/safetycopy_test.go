@@ -13,7 +13,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/lab"
 )
@@ -45,16 +45,16 @@ func newData(t *testing.T) (lab.Disk, *pg.Instance) {
 }
 
 // repair does some steps of a rejoin in place, as one process would.
-func repair(t *testing.T, db *pg.Instance, steps func(*rejoin.InPlace)) {
-	r, err := rejoin.Of(db).Lock()
+func repair(t *testing.T, db *pg.Instance, steps func(*newdata.InPlace)) {
+	r, err := newdata.Of(db).Lock()
 	require.NoError(t, err)
 	defer r.Close()
 	steps(r.InPlace())
 }
 
-func keepSafetyCopy(t *testing.T, p *rejoin.InPlace) {
-	require.NoError(t, p.Begin(t.Context(), rejoin.WALSelection{}, nil))
-	require.NoError(t, p.KeepSafetyCopy(t.Context(), time.Now(), wal.Position{}, rejoin.WALSelection{}, nil))
+func keepSafetyCopy(t *testing.T, p *newdata.InPlace) {
+	require.NoError(t, p.Begin(t.Context(), newdata.WALSelection{}, nil))
+	require.NoError(t, p.KeepSafetyCopy(t.Context(), time.Now(), wal.Position{}, newdata.WALSelection{}, nil))
 }
 
 func requireData(t *testing.T, dir string) {
@@ -66,9 +66,9 @@ func requireData(t *testing.T, dir string) {
 
 func TestTheWayBackOutlastsAPowerLoss(t *testing.T) {
 	disk, db := newData(t)
-	repair(t, db, func(p *rejoin.InPlace) { keepSafetyCopy(t, p) })
+	repair(t, db, func(p *newdata.InPlace) { keepSafetyCopy(t, p) })
 	require.NoError(t, disk.PowerCycle(t.Context()))
-	repair(t, db, func(p *rejoin.InPlace) {
+	repair(t, db, func(p *newdata.InPlace) {
 		require.NotEmpty(t, p.SafetyCopy(), "the copy is complete")
 		requireData(t, p.SafetyCopy())
 	})
@@ -76,15 +76,15 @@ func TestTheWayBackOutlastsAPowerLoss(t *testing.T) {
 
 func TestDataThatWasPutBackOutlastsAPowerLoss(t *testing.T) {
 	disk, db := newData(t)
-	repair(t, db, func(p *rejoin.InPlace) {
+	repair(t, db, func(p *newdata.InPlace) {
 		keepSafetyCopy(t, p)
 		primary, err := db.ReadConninfo(t.Context(), "host="+t.TempDir())
 		require.NoError(t, err)
-		require.ErrorContains(t, p.Clone(t.Context(), rejoin.Clone{From: primary, Fast: true, Stall: lab.HangLimit}, nil), "pg_basebackup")
+		require.ErrorContains(t, p.Clone(t.Context(), newdata.Clone{From: primary, Fast: true, Stall: lab.HangLimit}, nil), "pg_basebackup")
 		require.NoDirExists(t, disk.Path("main/base"))
 	})
 	require.NoError(t, disk.PowerCycle(t.Context()))
-	repair(t, db, func(p *rejoin.InPlace) {
+	repair(t, db, func(p *newdata.InPlace) {
 		done, err := p.PutBack(t.Context())
 		require.NoError(t, err)
 		require.True(t, done)

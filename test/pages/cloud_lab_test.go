@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 )
 
 // withoutVirtualIP types cloud.md on hosts whose primary is n1. They keep their Pacemaker and its watchdog, which saves

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/forecast"
+	"pgsqlms/internal/commands/shared/forecast"
 	"pgsqlms/test/lab"
 )
 

@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"strings"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/test/lab"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 )
 
 // CrowdResult is what the connections of Runner.Crowd saw from the fault on.

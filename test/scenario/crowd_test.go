@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 )
 
 func TestWhatACrowdSaw(t *testing.T) {

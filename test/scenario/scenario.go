@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )

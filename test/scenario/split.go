@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/internal/crm"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/pacemakerlog"

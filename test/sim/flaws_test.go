@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/forecast"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/forecast"
 )
 
 // The first standby loses a library, and would otherwise be promoted. Then the primary is lost.

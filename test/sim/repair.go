@@ -8,10 +8,10 @@ import (
 	"pgsqlms/internal/agent"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/commands/rejoin"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/metadata"
@@ -79,7 +79,7 @@ func (r *repairNode) Queries(survey.Instance) rejoin.InstanceQueries {
 func (r *repairNode) Lock(survey.Instance) (rejoin.Work, error) {
 	lock, err := r.Host.TryLock(rejoinLock)
 	if err != nil {
-		return nil, errors.Join(pgrejoin.ErrRejoining, err)
+		return nil, errors.Join(newdata.ErrRejoining, err)
 	}
 	return repairWork{r.data(), lock}, nil
 }
@@ -111,4 +111,4 @@ type repairWork struct {
 
 func (w repairWork) Close()                      { _ = w.lock.Close() }
 func (w repairWork) InPlace() rejoin.InPlaceWork { return w }
-func (repairWork) Beside() *pgrejoin.Rejoin      { panic("the simulated repair works in place") }
+func (repairWork) Beside() *newdata.Rejoin       { panic("the simulated repair works in place") }

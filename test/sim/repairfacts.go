@@ -7,10 +7,10 @@ import (
 
 	"pgsqlms/internal/commands/rejoin"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/sys/maybe"
@@ -101,8 +101,8 @@ func (r *repairNode) askSource(ctx context.Context, f *assess.Facts) {
 }
 
 // TrySource finds no obstacle.
-func (*repairNode) TrySource(context.Context, *assess.Facts) maybe.Result[[]pgrejoin.Obstacle] {
-	return maybe.Answered([]pgrejoin.Obstacle(nil))
+func (*repairNode) TrySource(context.Context, *assess.Facts) maybe.Result[[]newdata.Obstacle] {
+	return maybe.Answered([]newdata.Obstacle(nil))
 }
 
 func (r *repairNode) AskSourceReport(ctx context.Context, f assess.Facts) survey.Answer {

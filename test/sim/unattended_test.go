@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/postgres"
@@ -132,8 +132,8 @@ func beginClone(t *testing.T, c *cluster, n *node) {
 		assert.NoError(t, err)
 		work := c.postgres.Rejoin(p)
 		work.BeforeChange = func(*machine.Node) {}
-		assert.NoError(t, work.Begin(p.Context(), rejoin.WALSelection{}, rejoin.Tablespaces{}))
-		assert.Error(t, work.Clone(p.Context(), rejoin.Clone{From: source}, rejoin.Tablespaces{}))
+		assert.NoError(t, work.Begin(p.Context(), newdata.WALSelection{}, newdata.Tablespaces{}))
+		assert.Error(t, work.Clone(p.Context(), newdata.Clone{From: source}, newdata.Tablespaces{}))
 		return 0
 	})
 	assert.True(t, c.runUntil(time.Second, func() bool { return c.postgres.IsHalfReplaced(n.Node) }))

@@ -16,8 +16,8 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/wal"
 )
 
@@ -369,8 +369,8 @@ func TestRealAGapStaysUntilALaterBackup(t *testing.T) {
 	joined := agenttest.NewRealAgent(t)
 	from, err := p.primary.DB.ReadConninfo(t.Context(), "host="+p.primary.Conf.Host+" port=5432 user=postgres")
 	require.NoError(t, err)
-	data := rejoin.Of(pg.New(joined.Conf.Instance()))
-	require.NoError(t, data.Clone(t.Context(), rejoin.Clone{From: from, Fast: true, Stall: time.Minute}))
+	data := newdata.Of(pg.New(joined.Conf.Instance()))
+	require.NoError(t, data.Clone(t.Context(), newdata.Clone{From: from, Fast: true, Stall: time.Minute}))
 	archivesAll(p.primary, t)
 	upkeep()
 	require.Len(t, p.gaps(), 1, "the copy for a new node is no backup")

@@ -17,7 +17,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/wal"
 )
 
@@ -176,11 +176,11 @@ func makeRoomBeside(t *testing.T, createSlot string) {
 	a.Down(t, pg.Fast)
 	fill(t, a)
 
-	work, err := rejoin.Of(pg.New(a.Conf.Instance())).Lock()
+	work, err := newdata.Of(pg.New(a.Conf.Instance())).Lock()
 	require.NoError(t, err)
 	defer work.Close()
 	require.NoError(t, work.MakeRoom(t.Context(), datadir.ClusterWAL{History: h}))
 	require.NoFileExists(t, inWAL(a, spare))
 	require.FileExists(t, inWAL(a, needed))
-	require.ErrorIs(t, a.Archive.FreeWAL(t.Context()), rejoin.ErrRejoining)
+	require.ErrorIs(t, a.Archive.FreeWAL(t.Context()), newdata.ErrRejoining)
 }

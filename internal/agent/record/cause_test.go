@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/record"
-	"pgsqlms/internal/commands/history"
+	"pgsqlms/internal/commands/shared/rolechanges"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -225,7 +225,7 @@ func TestCauseOfASecondCandidate(t *testing.T) {
 		})
 		r := election.Record{Past: []election.Promotion{{From: from, To: "c"}}}
 		a.Cause.AddTo(&r, time.Now())
-		assert.Equal(t, c.want, history.CauseText(r.Past[0].Cause, r.Past[0].Subject, r.Past[0].From), name)
+		assert.Equal(t, c.want, rolechanges.CauseText(r.Past[0].Cause, r.Past[0].Subject, r.Past[0].From), name)
 	}
 }
 

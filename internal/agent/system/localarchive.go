@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/runner"
@@ -37,7 +37,7 @@ func (l localPostgres) NoteArchiveEnd(ctx context.Context, end wal.Position) err
 }
 
 func (l localPostgres) LockData() (unlock func(), err error) {
-	lock, err := rejoin.Of(l.Instance).Lock()
+	lock, err := newdata.Of(l.Instance).Lock()
 	if err != nil {
 		return nil, err
 	}

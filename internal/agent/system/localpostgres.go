@@ -7,9 +7,9 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/volumes"
@@ -169,7 +169,7 @@ func (l localPostgres) Needs(ctx context.Context) (readiness.Needs, error) {
 	return readiness.ReadNeeds(ctx, l.Instance)
 }
 
-func (l localPostgres) HasSafetyCopy() bool { return rejoin.Of(l.Instance).HasSafetyCopy() }
+func (l localPostgres) HasSafetyCopy() bool { return newdata.Of(l.Instance).HasSafetyCopy() }
 
 // volumeWait limits the query to systemd, which only improves an exit reason.
 const volumeWait = time.Second

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/history"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/rolechanges"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/sys/runner"
@@ -188,10 +188,10 @@ type roleChange struct {
 	from, to          string // from is empty where there was no primary, or none is known
 	timeline, lsn     string // empty where they are not known
 	at                time.Time
-	why               history.Promotion // zero if the record does not tell
-	serial            uint64            // of the record when it last showed this promotion; 0 if it never has
-	ended             bool              // the record shows the promotion as complete
-	ids               []string          // its eventID, and its changeID if the record has shown it
+	why               rolechanges.Promotion // zero if the record does not tell
+	serial            uint64                // of the record when it last showed this promotion; 0 if it never has
+	ended             bool                  // the record shows the promotion as complete
+	ids               []string              // its eventID, and its changeID if the record has shown it
 }
 
 // String describes the promotion for the log.

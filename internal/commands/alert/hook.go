@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/shared/cli"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
 )

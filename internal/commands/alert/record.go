@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/history"
+	"pgsqlms/internal/commands/shared/rolechanges"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/wal"
@@ -61,15 +61,15 @@ func (a *alerter) awaitRecord(ctx context.Context, cib crm.CIB, r crm.Resource) 
 }
 
 // lastPromotion returns what pgsqlms history has for the last promotion of a record, which may be newer than the CIB.
-func lastPromotion(cib crm.CIB, r crm.Resource, record string, last wal.History) history.Promotion {
+func lastPromotion(cib crm.CIB, r crm.Resource, record string, last wal.History) rolechanges.Promotion {
 	cib.Properties = maps.Clone(cib.Properties)
 	cib.Properties[crm.PropertyName(r.Name)] = record
-	for _, p := range (history.Sources{Resource: r, CIB: cib}).Promotions() {
+	for _, p := range (rolechanges.Sources{Resource: r, CIB: cib}).Promotions() {
 		if p.Timeline == last.Timeline {
 			return p
 		}
 	}
-	return history.Promotion{}
+	return rolechanges.Promotion{}
 }
 
 // supersededBy returns the node that was promoted after c, given a record that does not name c's node; empty for none.

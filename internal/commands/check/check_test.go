@@ -18,17 +18,17 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/libpq"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/pg/wal"
@@ -352,18 +352,18 @@ func TestCheckFindsEach(t *testing.T) {
 			f.Space[0].Files, f.Space[0].FreeFiles = 1000000, 12
 		}},
 		"old data": {"free space", diagnosis.LevelWarning, func(f *Facts) {
-			f.OldData = maybe.Answered([]pgrejoin.Kept{{Path: "/data.before-rejoin-20261121T175230Z"}})
+			f.OldData = maybe.Answered([]newdata.Kept{{Path: "/data.before-rejoin-20261121T175230Z"}})
 		}},
 		"a repair beside a mount point": {"repair", diagnosis.LevelWarning,
-			repairOf(false, pgrejoin.Layout{DataDir: "/data", Writable: true, Mounted: []string{"/data"}})},
+			repairOf(false, newdata.Layout{DataDir: "/data", Writable: true, Mounted: []string{"/data"}})},
 		"a repair with a linked pg_wal": {"repair", diagnosis.LevelWarning,
-			repairOf(false, pgrejoin.Layout{Writable: true, WALLink: "/wal"})},
+			repairOf(false, newdata.Layout{Writable: true, WALLink: "/wal"})},
 		"a repair in place, with logs on a volume": {"repair", diagnosis.LevelWarning,
-			repairOf(true, pgrejoin.Layout{DataDir: "/data", Mounted: []string{"/data/log"}})},
+			repairOf(true, newdata.Layout{DataDir: "/data", Mounted: []string{"/data/log"}})},
 		"a repair with root's lost+found": {"repair", diagnosis.LevelWarning,
-			repairOf(true, pgrejoin.Layout{Unreadable: "/wal/lost+found"})},
+			repairOf(true, newdata.Layout{Unreadable: "/wal/lost+found"})},
 		"no room to repair in place": {"repair", diagnosis.LevelWarning,
-			repairOf(true, pgrejoin.Layout{DataDir: "/data/main", Free: 16 << 20})},
+			repairOf(true, newdata.Layout{DataDir: "/data/main", Free: 16 << 20})},
 		"no right to repair": {"repair", diagnosis.LevelWarning, func(f *Facts) {
 			f.Repair = RepairNeeds{Allowed: metadata.RepairRewind}
 		}},
@@ -803,7 +803,7 @@ func version(text string) func(*Facts) {
 }
 
 // repairOf sets the facts of a node on which only the layout could keep a repair from working.
-func repairOf(inPlace bool, layout pgrejoin.Layout) func(*Facts) {
+func repairOf(inPlace bool, layout newdata.Layout) func(*Facts) {
 	layout.Free = cmp.Or(layout.Free, commandtest.Gigabyte)
 	return func(f *Facts) {
 		f.Repair = RepairNeeds{
@@ -815,18 +815,18 @@ func repairOf(inPlace bool, layout pgrejoin.Layout) func(*Facts) {
 
 func TestCheckNamesFilesThatStopARepair(t *testing.T) {
 	f := wellSetUp(t)
-	f.Files = maybe.Answered(pgrejoin.Files{
-		Complete: true, Obstacles: []pgrejoin.Obstacle{{Path: "a.bak"}, {Path: "fifo", Kind: pgrejoin.Special}},
+	f.Files = maybe.Answered(newdata.Files{
+		Complete: true, Obstacles: []newdata.Obstacle{{Path: "a.bak"}, {Path: "fifo", Kind: newdata.Special}},
 	})
 	said := fmt.Sprint(commandtest.NotOK(ViewOf(f).Findings))
 	require.Contains(t, said, "a.bak cannot be read")
 	require.Contains(t, said, "fifo is a socket, a FIFO")
 
-	f.Files = maybe.Answered(pgrejoin.Files{})
+	f.Files = maybe.Answered(newdata.Files{})
 	require.Contains(t, fmt.Sprint(commandtest.NotOK(ViewOf(f).Findings)), "too many files")
 
-	f.Files = maybe.Answered(pgrejoin.Files{Complete: true, Bytes: 2 * commandtest.Gigabyte})
-	repairOf(true, pgrejoin.Layout{DataDir: "/data/main"})(&f)
+	f.Files = maybe.Answered(newdata.Files{Complete: true, Bytes: 2 * commandtest.Gigabyte})
+	repairOf(true, newdata.Layout{DataDir: "/data/main"})(&f)
 	require.NotContains(t, fmt.Sprint(commandtest.NotOK(ViewOf(f).Findings)), "keep a copy")
 	f.CIB.NodeNames, f.State.Nodes = f.CIB.NodeNames[:2], f.State.Nodes[:2]
 	require.Contains(t, fmt.Sprint(commandtest.NotOK(ViewOf(f).Findings)), "keep a copy")

@@ -3,8 +3,8 @@ package check
 import (
 	"slices"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/election"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"

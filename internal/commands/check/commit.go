@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 )

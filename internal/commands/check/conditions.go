@@ -3,7 +3,7 @@ package check
 import (
 	"slices"
 
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
 )
 
 // checker is a Collector that also has the facts of a check.

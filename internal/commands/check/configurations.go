@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
 )
 
 // compareConfigurations compares all settings and the rules of pg_hba.conf between the nodes.

@@ -7,14 +7,14 @@ import (
 	"sync"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/maybe"
@@ -39,8 +39,8 @@ type Facts struct {
 	Replication map[string]survey.ReplicationTest
 	Space       []datadir.Space
 	SpaceErr    error
-	OldData     maybe.Result[[]rejoin.Kept] // the old data directories that rejoins have kept
-	Files       maybe.Result[rejoin.Files]  // of this node's instance
+	OldData     maybe.Result[[]newdata.Kept] // the old data directories that rejoins have kept
+	Files       maybe.Result[newdata.Files]  // of this node's instance
 	Repair      RepairNeeds
 	Units       maybe.Result[map[string]string]   // what systemctl is-enabled says about PostgreSQL's own services
 	Quorum      maybe.Result[crm.Quorum]          // queried only with two nodes
@@ -151,7 +151,7 @@ func askFencers(ctx context.Context, s *survey.Survey, cluster *crm.Cluster) map
 }
 
 func askPools(ctx context.Context, s *survey.Survey, environ []string) (found diagnosis.Findings) {
-	pause.CheckPools(ctx, &found, pause.Stored(&found, *s, environ, ""), s.VirtualIPs(), "")
+	poolpause.CheckPools(ctx, &found, poolpause.Stored(&found, *s, environ, ""), s.VirtualIPs(), "")
 	return found
 }
 
@@ -217,13 +217,13 @@ func askWatchdog(ctx context.Context, s *survey.Survey, cluster *crm.Cluster) Wa
 func (f *Facts) askDisks(ctx context.Context, s *survey.Survey, asked *sync.WaitGroup) {
 	asked.Go(func() { f.Space, f.SpaceErr = survey.Look(ctx, s.Instance, (*pg.Instance).Space) })
 	asked.Go(func() {
-		f.OldData = maybe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) ([]rejoin.Kept, error) {
-			return rejoin.Of(of).KeptData()
+		f.OldData = maybe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) ([]newdata.Kept, error) {
+			return newdata.Of(of).KeptData()
 		}))
 	})
 	asked.Go(func() {
-		f.Files = maybe.Of(survey.Ask(ctx, s.Instance, func(of *pg.Instance) (rejoin.Files, error) {
-			return rejoin.Of(of).Files(ctx)
+		f.Files = maybe.Of(survey.Ask(ctx, s.Instance, func(of *pg.Instance) (newdata.Files, error) {
+			return newdata.Of(of).Files(ctx)
 		}))
 	})
 }

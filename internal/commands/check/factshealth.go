@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/sys/runner"

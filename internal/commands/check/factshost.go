@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"

@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/resource/lease"
 	"pgsqlms/internal/sys/gate"

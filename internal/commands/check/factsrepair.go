@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/metadata"
@@ -15,12 +15,12 @@ import (
 
 // RepairNeeds are what automatic repair depends on, besides this node's settings.
 type RepairNeeds struct {
-	Allowed string                      // the value of the parameter repair
-	InPlace bool                        // the value of the parameter repair_in_place
-	Layout  maybe.Result[rejoin.Layout] // of this node's data directory
-	Source  remote.RewindSource         // the primary, as this node reaches it
-	Err     error                       // why Source is unknown
-	Size    maybe.Result[uint64]        // the size of the primary's databases
+	Allowed string                       // the value of the parameter repair
+	InPlace bool                         // the value of the parameter repair_in_place
+	Layout  maybe.Result[newdata.Layout] // of this node's data directory
+	Source  remote.RewindSource          // the primary, as this node reaches it
+	Err     error                        // why Source is unknown
+	Size    maybe.Result[uint64]         // the size of the primary's databases
 }
 
 // askRepairNeeds queries the primary, but only if the parameter repair is set.
@@ -30,8 +30,8 @@ func askRepairNeeds(ctx context.Context, s *survey.Survey, conninfo pg.Conninfo)
 		return needs
 	}
 	conninfo = toPrimary(s, conninfo)
-	needs.Layout = maybe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) (rejoin.Layout, error) {
-		return rejoin.Of(of).Layout()
+	needs.Layout = maybe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) (newdata.Layout, error) {
+		return newdata.Of(of).Layout()
 	}))
 	if needs.Source, needs.Err = survey.QueryAt(ctx, s.Instance, (*pg.Instance).AskRewindSource,
 		conninfo); needs.Err == nil && !needs.InPlace {

@@ -3,7 +3,7 @@ package check
 import (
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/sys/systemd"
 	"pgsqlms/internal/text/console"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/resource/lease"
 	"pgsqlms/internal/sys/gate"

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/text/console"
 )

@@ -3,8 +3,8 @@ package check
 import (
 	"errors"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/text/console"

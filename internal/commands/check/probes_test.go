@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/crm"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/remote"
 	fetched "pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/sys/maybe"
@@ -44,7 +44,7 @@ func everythingAnswered(t *testing.T) Facts {
 	f.Repair = RepairNeeds{
 		Allowed: metadata.RepairCopy, Source: remote.RewindSource{Allowed: true}, Size: maybe.Answered[uint64](1),
 	}
-	f.Repair.Layout = maybe.Answered(pgrejoin.Layout{Writable: true})
+	f.Repair.Layout = maybe.Answered(newdata.Layout{Writable: true})
 	f.OutsiderWAL = map[string]maybe.Result[fetched.Segment]{"barman": maybe.Answered(fetched.Segment{})}
 	f.HealthSocket = maybe.Answered(HealthSocket{Enabled: true, Ports: []HealthPort{{Address: "[::]:8008", Code: 200}}})
 	return f

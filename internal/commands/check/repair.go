@@ -5,9 +5,9 @@ import (
 	"path"
 	"slices"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/metadata"
 )
@@ -121,7 +121,7 @@ func (j *checker) repairLayout(setting string) {
 }
 
 // besideObstacle returns why new data cannot be made beside the data directory; "" if they can.
-func besideObstacle(d rejoin.Layout, user string) string {
+func besideObstacle(d newdata.Layout, user string) string {
 	switch {
 	case len(d.Mounted) > 0:
 		return d.Mounted[0] + " is a mount point"
@@ -145,7 +145,7 @@ func (j *checker) copyableFiles() {
 	}
 	user, all := j.Instance.User.Name, found.Obstacles
 	if d, err := j.Repair.Layout.Get(); err == nil { // repairLayout names that one
-		all = slices.DeleteFunc(slices.Clone(all), func(o rejoin.Obstacle) bool {
+		all = slices.DeleteFunc(slices.Clone(all), func(o newdata.Obstacle) bool {
 			return path.Join(d.DataDir, o.Path) == d.Unreadable
 		})
 	}
@@ -168,9 +168,9 @@ func (j *checker) copyableFiles() {
 // shownObstacles is how many files check names.
 const shownObstacles = 10
 
-func obstacleExpected(o rejoin.Obstacle) string {
+func obstacleExpected(o newdata.Obstacle) string {
 	switch {
-	case o.Kind == rejoin.ReadOnly, o.Kind == rejoin.Stuck:
+	case o.Kind == newdata.ReadOnly, o.Kind == newdata.Stuck:
 		return "files that a repair of this node can change"
 	case o.StopsClone():
 		return "files that PostgreSQL can read: otherwise no node can be repaired, or join, while this one is the " +

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"

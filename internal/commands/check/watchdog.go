@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/sys/systemd"
 	"pgsqlms/internal/text/shell"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/sys/runner"

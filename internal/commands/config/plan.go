@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/text/console"

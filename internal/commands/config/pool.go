@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pgbouncer"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/secret"
@@ -71,7 +71,7 @@ func newPoolList(conninfos []string) poolList {
 }
 
 func (v *poolList) check(ctx context.Context, found survey.Survey, pools []*pgbouncer.Pool) {
-	pause.CheckPools(ctx, &v.Checks, pools, found.VirtualIPs(), "")
+	poolpause.CheckPools(ctx, &v.Checks, pools, found.VirtualIPs(), "")
 }
 
 func (v *poolList) list() string {
@@ -85,7 +85,7 @@ func showPools(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 	return show(ctx, c, func(found survey.Survey) (diagnosis.Findings, error) {
 		conninfos, _ := found.CIB.Pools(found.Resource.Name) // a finding has the error
 		v := poolsView{Taken: found.Taken, Resource: found.Resource.Name, poolList: newPoolList(conninfos)}
-		v.check(ctx, found, pause.Stored(&v.Checks, found, c.Environ, ""))
+		v.check(ctx, found, poolpause.Stored(&v.Checks, found, c.Environ, ""))
 		return v.Checks, c.Print(v, func(s console.Style) string {
 			var b strings.Builder
 			b.WriteString(v.list())
@@ -147,7 +147,7 @@ func poolSetup(sets bool) func(*pflag.FlagSet) cli.Action {
 			if sets && len(c.Operands) == 0 {
 				return cli.ExitUsage, cli.Usagef("found no pool, expected one or more connection strings")
 			}
-			pools, err := pause.Parse(c.Operands, c.Environ)
+			pools, err := poolpause.Parse(c.Operands, c.Environ)
 			if err = cmp.Or(err, mayStore(ctx, pools)); err != nil {
 				return cli.ExitUsage, cli.Usagef("%w%s", err, quotesAdvice(c.Operands))
 			}

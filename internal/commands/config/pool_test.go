@@ -8,11 +8,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 )
 
 // withPool returns a cluster whose CIB names a pool at which nobody listens.
@@ -57,7 +57,7 @@ func TestOnlyPoolsThatAllNodesReachAreStored(t *testing.T) {
 func TestAPoolThatDoesNotAnswerIsNotStored(t *testing.T) {
 	w := withPool(t)
 	w.Call.Operands = []string{"host=127.0.0.1 port=2 user=admin"}
-	pools, err := pause.Parse(w.Call.Operands, nil)
+	pools, err := poolpause.Parse(w.Call.Operands, nil)
 	require.NoError(t, err)
 	setter := &poolSetter{Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), pools: pools}
 	outcome, err := setter.Plan(t.Context())

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/text/console"

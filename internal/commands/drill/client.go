@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/survey"
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/sys/names"
 )

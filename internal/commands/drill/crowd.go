@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/sys/runner"
 )

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"

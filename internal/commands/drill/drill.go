@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 )
 
 const drillName = "drill"
@@ -67,7 +67,7 @@ type options struct {
 	report  string
 	wait    time.Duration
 	cleanup bool
-	pools   pause.Choice
+	pools   poolpause.Choice
 }
 
 // read completes the options, and returns a usage error for those that cannot work.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/resource/lease"
 	"pgsqlms/internal/text/console"

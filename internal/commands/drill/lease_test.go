@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/query"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/procedure"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/procedure"
 	"pgsqlms/internal/sys/runner"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/forecast"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/forecast"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/commands/status"
-	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/resource/lease"

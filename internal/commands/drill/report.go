@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/metadata"
 )

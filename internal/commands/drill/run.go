@@ -11,12 +11,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
 	"pgsqlms/internal/commands/config"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
 )

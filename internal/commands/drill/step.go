@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/internal/commands/switchover"
-	"pgsqlms/internal/commands/writer"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/internal/text/console"
@@ -148,7 +148,7 @@ func (r *driller) switchOver(ctx context.Context, step Step) (*float64, error) {
 	if err == nil && v.Outcome != procedure.OutcomeDone {
 		err = fmt.Errorf("the switchover's outcome is %q: %s", v.Outcome, v.Reason)
 	}
-	return v.CommitGapSeconds, cmp.Or(err, pause.NotResumed(v.Pools))
+	return v.CommitGapSeconds, cmp.Or(err, poolpause.NotResumed(v.Pools))
 }
 
 // toItsEnd makes a request that Ctrl-C does not cut short. A switchover that is taken back costs the clients as much,

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/procedure"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/procedure"
 	"pgsqlms/internal/text/console"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/commandtest"
+	"pgsqlms/internal/commands/shared/commandtest"
 	"pgsqlms/internal/commands/status"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/shared/cli"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/text/console"
 )

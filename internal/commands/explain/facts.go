@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/commands/history"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/rolechanges"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
@@ -29,7 +29,7 @@ type Facts struct {
 	recentJournal string // the entries that are not stored yet
 }
 
-func (f *Facts) Sources() history.Sources {
+func (f *Facts) Sources() rolechanges.Sources {
 	s := f.ClusterSources()
 	s.Files, s.Journal = f.Files, f.Journal
 	return s

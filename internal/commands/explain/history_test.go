@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/commandtest"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/commandtest"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/wal"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/history"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/rolechanges"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/store/journal"
@@ -59,8 +59,8 @@ type promotionView struct {
 	LostBytes *uint64 `json:"wal_lost_bytes"`
 	LostOn    string  `json:"wal_lost_on,omitempty"`
 	// true if the new primary is proved to have every acknowledged commit; if false, some may be lost
-	Settled bool         `json:"acknowledged_commits_kept"`
-	Risk    history.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be missing
+	Settled bool             `json:"acknowledged_commits_kept"`
+	Risk    rolechanges.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be missing
 	// the node that came back diverged, and may have held those commits
 	RiskOn string `json:"commits_at_risk_on,omitempty"`
 	// the cluster's current timeline is this one, or descends from it; null if this node cannot tell
@@ -85,13 +85,13 @@ func HistoryOf(f Facts) HistoryView {
 	return v
 }
 
-func promotionViewOf(p history.Promotion) promotionView {
+func promotionViewOf(p rolechanges.Promotion) promotionView {
 	v := promotionView{
 		At: cli.TimeOrNil(p.Time), AtMost: p.AtMost, From: cmp.Or(p.Replaced, p.From), Command: p.Command, To: p.To,
 		Timeline: p.Timeline, Parent: p.Parent.Timeline, Forced: p.Forced, Adopted: p.Adopted, LostOn: p.LostOn,
 		Settled: p.Lost.Settled, Skipped: p.Skipped, Risk: p.Risk, RiskOn: p.RiskOn,
 	}
-	if belongs := p.Belongs == history.InHistory; p.Belongs != history.BelongingUnknown {
+	if belongs := p.Belongs == rolechanges.InHistory; p.Belongs != rolechanges.BelongingUnknown {
 		v.Lineage = &belongs
 	}
 	if p.Skipped {
@@ -99,7 +99,7 @@ func promotionViewOf(p history.Promotion) promotionView {
 		return v
 	}
 	v.LSN = p.Parent.End.String()
-	v.Reason, v.reason = history.CauseText(p.Cause, p.Subject, p.From), p.Reason()
+	v.Reason, v.reason = rolechanges.CauseText(p.Cause, p.Subject, p.From), p.Reason()
 	if p.Lost.Known {
 		v.LostBytes = &p.Lost.Bytes
 	}

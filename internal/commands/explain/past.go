@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/history"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/rolechanges"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/text/console"
 )
@@ -49,7 +49,7 @@ func (e *explainer) changes() []changeView {
 	return changes
 }
 
-func (e *explainer) change(c history.Change) changeView {
+func (e *explainer) change(c rolechanges.Change) changeView {
 	v := changeView{
 		To: c.To, Begun: &c.From, Ended: cli.TimeOrNil(c.End), Spent: []spentView{}, Steps: []stepView{},
 		Why: []string{}, Unknown: []cli.Remark{},
@@ -74,7 +74,7 @@ func (e *explainer) change(c history.Change) changeView {
 		v.Spent = append(v.Spent, spentView{spent.On, spent.Took.Seconds()})
 	}
 	v.beginUnknown = c.Steps[0].Open && c.Steps[0].StartUnknown
-	v.byWatchdog = slices.ContainsFunc(c.Steps, func(s history.Step) bool { return s.Watchdog > 0 })
+	v.byWatchdog = slices.ContainsFunc(c.Steps, func(s rolechanges.Step) bool { return s.Watchdog > 0 })
 	v.Steps = e.stepViews(c.Steps)
 	v.Scores, v.Why = c.Scores, reasonsForTarget(c)
 	e.addUnknown(&v, c)
@@ -82,7 +82,7 @@ func (e *explainer) change(c history.Change) changeView {
 }
 
 // reasonsForTarget returns why the role went to that node: a constraint, the votes, or the scores.
-func reasonsForTarget(c history.Change) []string {
+func reasonsForTarget(c rolechanges.Change) []string {
 	why := []string{}
 	if p := c.Promotion; p != nil {
 		switch {
@@ -122,17 +122,17 @@ func scoresText(scores map[string]int) string {
 }
 
 // addUnknown lists what this node cannot know about a change, and where to find it.
-func (e *explainer) addUnknown(v *changeView, c history.Change) {
+func (e *explainer) addUnknown(v *changeView, c rolechanges.Change) {
 	add := func(text, todo string) { v.Unknown = append(v.Unknown, cli.Remark{Text: text, ToDo: todo}) }
-	has := func(is func(history.Step) bool) bool { return slices.ContainsFunc(c.Steps, is) }
-	if has(func(s history.Step) bool { return s.Kind == history.KindFencing }) {
+	has := func(is func(rolechanges.Step) bool) bool { return slices.ContainsFunc(c.Steps, is) }
+	if has(func(s rolechanges.Step) bool { return s.Kind == rolechanges.KindFencing }) {
 		add("when the node was lost: Corosync notices it after its token timeout, which is not in the times above",
 			"corosync-cmapctl runtime.config.totem.token")
-	} else if has(func(s history.Step) bool { return s.Kind == history.KindFailed }) {
+	} else if has(func(s rolechanges.Step) bool { return s.Kind == rolechanges.KindFailed }) {
 		add("when PostgreSQL went down: the next monitor notices it; PostgreSQL's log on "+
 			console.OrUnknown(v.From, false)+" has the time", "")
 	}
-	if has(func(s history.Step) bool { return s.Kind == history.KindFencing && s.StartUnknown && !s.Open }) {
+	if has(func(s rolechanges.Step) bool { return s.Kind == rolechanges.KindFencing && s.StartUnknown && !s.Open }) {
 		v.AtLeast = true
 		add("when the fencing was requested: the agent did not run on this node then",
 			"pgsqlms explain, on "+e.otherNode(v.From))
@@ -144,7 +144,7 @@ func (e *explainer) addUnknown(v *changeView, c history.Change) {
 			add("whether Pacemaker has also waited "+console.Duration(wait)+" for the watchdog, as it does "+when, "")
 		}
 	}
-	voted := has(func(s history.Step) bool { return s.Entry != nil && s.Entry.Kind != "" })
+	voted := has(func(s rolechanges.Step) bool { return s.Entry != nil && s.Entry.Kind != "" })
 	if c.To != "" && c.To != e.Node && !voted {
 		add("what the votes were: the agent's journal on "+c.To+" has it", "pgsqlms explain, on "+c.To)
 	}
@@ -161,40 +161,40 @@ func (e *explainer) otherNode(but string) string {
 }
 
 // lost reports whether a node that is demoted was lost, rather than told to give up the role.
-func (e *explainer) lost(node string, steps []history.Step) bool {
+func (e *explainer) lost(node string, steps []rolechanges.Step) bool {
 	member, _ := e.State.Node(node)
-	fenced := slices.ContainsFunc(steps, func(s history.Step) bool {
-		return s.Kind == history.KindFencing && s.Node == node
+	fenced := slices.ContainsFunc(steps, func(s rolechanges.Step) bool {
+		return s.Kind == rolechanges.KindFencing && s.Node == node
 	})
 	return fenced || member.Unclean
 }
 
 // stepText describes a step.
-func (e *explainer) stepText(s history.Step, steps []history.Step) string {
+func (e *explainer) stepText(s rolechanges.Step, steps []rolechanges.Step) string {
 	switch s.Kind {
-	case history.KindPreDemote:
+	case rolechanges.KindPreDemote:
 		node := strings.Join(s.Entry.Demotes, ", ")
 		if e.lost(node, steps) {
 			return node + " is lost: Pacemaker begins to act"
 		}
 		return node + " is to be demoted"
-	case history.KindVoted:
+	case rolechanges.KindVoted:
 		if s.Entry.EndOfWAL == nil {
 			return "cannot vote: " + s.Text
 		}
 		return "votes: holds WAL up to " + s.Entry.EndOfWAL.LSN.String() + " on timeline " +
 			s.Entry.EndOfWAL.Timeline.String()
-	case history.KindNominated:
+	case rolechanges.KindNominated:
 		return "no node has a promotion score: " + s.Entry.Nominated + " is to be promoted"
-	case history.KindFailed:
+	case rolechanges.KindFailed:
 		return strings.TrimSuffix("monitor of "+s.Node+" failed: "+s.Text, ": ")
-	case history.KindFencing:
+	case rolechanges.KindFencing:
 		return fencingText(s)
 	}
 	return e.operationText(s)
 }
 
-func fencingText(s history.Step) string {
+func fencingText(s rolechanges.Step) string {
 	how := ""
 	if s.Watchdog > 0 {
 		how = ": Pacemaker waits " + console.Duration(s.Watchdog) + " for its watchdog"

@@ -3,7 +3,7 @@ package explain
 import (
 	"time"
 
-	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/shared/cli"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/text/console"
 )

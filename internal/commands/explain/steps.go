@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"pgsqlms/internal/commands/history"
+	"pgsqlms/internal/commands/shared/rolechanges"
 )
 
-func (e *explainer) operationText(s history.Step) string {
+func (e *explainer) operationText(s rolechanges.Step) string {
 	text := s.Operation
 	if s.Resource != e.Resource.Name {
 		text += " of " + s.Resource
@@ -31,20 +31,20 @@ func (e *explainer) operationText(s history.Step) string {
 }
 
 // stepViews returns the steps to show; of very many, only the first and the last ones.
-func (e *explainer) stepViews(steps []history.Step) []stepView {
+func (e *explainer) stepViews(steps []rolechanges.Step) []stepView {
 	views := []stepView{}
 	for n, s := range steps {
 		if isRedundant(steps[:n], s) {
 			continue
 		}
 		v := stepView{At: s.From, Node: s.Node, What: e.stepText(s, steps), coarse: s.Coarse || s.StartUnknown}
-		if s.Kind == history.KindPreDemote && len(s.Entry.Demotes) == 1 {
+		if s.Kind == rolechanges.KindPreDemote && len(s.Entry.Demotes) == 1 {
 			v.Node = s.Entry.Demotes[0]
 		}
-		if s.Kind == history.KindFencing && s.Code != 0 && len(views) > 0 && views[len(views)-1].mergeRepeat(v, s) {
+		if s.Kind == rolechanges.KindFencing && s.Code != 0 && len(views) > 0 && views[len(views)-1].mergeRepeat(v, s) {
 			continue
 		}
-		if !s.Open && s.To.After(s.From) && s.Kind != history.KindPreDemote {
+		if !s.Open && s.To.After(s.From) && s.Kind != rolechanges.KindPreDemote {
 			seconds := s.To.Sub(s.From).Seconds()
 			v.Seconds = &seconds
 		}
@@ -55,17 +55,17 @@ func (e *explainer) stepViews(steps []history.Step) []stepView {
 
 // isRedundant reports whether a step adds nothing to the earlier ones. Pacemaker starts over when a fencing fails, and
 // the candidate does not vote before its promotion.
-func isRedundant(before []history.Step, s history.Step) bool {
-	same := func(b history.Step) bool {
-		return b.Kind == history.KindPreDemote && slices.Equal(b.Entry.Demotes, s.Entry.Demotes)
+func isRedundant(before []rolechanges.Step, s rolechanges.Step) bool {
+	same := func(b rolechanges.Step) bool {
+		return b.Kind == rolechanges.KindPreDemote && slices.Equal(b.Entry.Demotes, s.Entry.Demotes)
 	}
-	return s.Kind == history.KindVoted && s.Entry.EndOfWAL == nil && s.Text == "" ||
-		s.Kind == history.KindPreDemote && slices.ContainsFunc(before, same)
+	return s.Kind == rolechanges.KindVoted && s.Entry.EndOfWAL == nil && s.Text == "" ||
+		s.Kind == rolechanges.KindPreDemote && slices.ContainsFunc(before, same)
 }
 
 // mergeRepeat merges the next step into v if it is the same failure, and reports whether it did. Fence devices are
 // retried, and often fail again.
-func (v *stepView) mergeRepeat(next stepView, s history.Step) bool {
+func (v *stepView) mergeRepeat(next stepView, s rolechanges.Step) bool {
 	if v.Node != next.Node || v.times == 0 && v.What != next.What || v.times > 0 && v.once != next.What {
 		return false
 	}

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/text/console"
 )
 

@@ -3,9 +3,9 @@ package explain
 import (
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/history"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/rolechanges"
 	"pgsqlms/internal/pg/wal"
 )
 
@@ -81,8 +81,8 @@ type changeView struct {
 
 // spentView is the time that one part of a change took.
 type spentView struct {
-	On      history.Part `json:"on"`
-	Seconds float64      `json:"seconds"`
+	On      rolechanges.Part `json:"on"`
+	Seconds float64          `json:"seconds"`
 }
 
 // stepView is one event of a change.
@@ -100,19 +100,19 @@ type stepView struct {
 }
 
 // partText returns the printed name of a part.
-func (c changeView) partText(p history.Part) string {
+func (c changeView) partText(p rolechanges.Part) string {
 	switch p {
-	case history.PartFencing:
+	case rolechanges.PartFencing:
 		if c.byWatchdog {
 			return "fencing (the wait for the watchdog)"
 		}
-	case history.PartStop:
+	case rolechanges.PartStop:
 		return "demote and stop"
-	case history.PartFollowers:
+	case rolechanges.PartFollowers:
 		return "colocated resources"
-	case history.PartNotify:
+	case rolechanges.PartNotify:
 		return "notifications here"
-	case history.PartPacemaker:
+	case rolechanges.PartPacemaker:
 		return "the rest (Pacemaker, other nodes)"
 	}
 	return string(p)

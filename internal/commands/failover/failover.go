@@ -5,9 +5,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 )
 
 type options struct {

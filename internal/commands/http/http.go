@@ -8,12 +8,12 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/httpserver"
-	"pgsqlms/internal/commands/seniority"
+	"pgsqlms/internal/commands/http/httpserver"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/seniority"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/commands/status"
-	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/sys/runner"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/httpserver"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/http/httpserver"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/sys/runner"
 )

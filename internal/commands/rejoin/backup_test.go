@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/procedure"
+	"pgsqlms/internal/commands/shared/procedure"
 )
 
 // restored ends the script of a backup program whose target is $t.

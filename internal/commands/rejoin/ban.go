@@ -8,9 +8,9 @@ import (
 	"slices"
 	"sync"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/repair"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/procedure"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"

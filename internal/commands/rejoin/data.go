@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"pgsqlms/internal/commands/rejoin/assess"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/text/console"
 )
 
@@ -112,8 +112,8 @@ func (r *rejoiner) makeData(ctx context.Context) error {
 	return r.runBaseBackup(r.work.Dir(), func() error { return r.work.Beside().Clone(ctx, r.clone()) })
 }
 
-func (r *rejoiner) clone() pgrejoin.Clone {
-	return pgrejoin.Clone{
+func (r *rejoiner) clone() newdata.Clone {
+	return newdata.Clone{
 		From: r.found.From, Fast: r.checkpoint, MaxRate: r.plan.MaxRate, Stall: r.copyStall(), Told: r.meter.Update,
 	}
 }
@@ -124,7 +124,7 @@ func (r *rejoiner) runBaseBackup(dir string, run func() error) error {
 		r.checkpointText())
 	r.meter.Start("fetched")
 	if err := run(); err != nil {
-		if errors.Is(err, pgrejoin.ErrStalled) && r.meter.Done == 0 {
+		if errors.Is(err, newdata.ErrStalled) && r.meter.Done == 0 {
 			return r.withCheckpointHint(err)
 		}
 		return err
@@ -181,7 +181,7 @@ func (r *rejoiner) verifyBackup(ctx context.Context) error {
 		return err
 	}
 	d := r.found.DataDirState
-	all, err := pgrejoin.CloneTrial{
+	all, err := newdata.CloneTrial{
 		Connect: r.tryBackup, ConnectWait: assess.SourceWait, Files: r.trySourceFiles, Backup: r.readTrialBackup,
 		HasData: d.Exists && !d.Changed && !r.found.Damaged(),
 	}.Run(ctx)

@@ -11,14 +11,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/history"
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/rolechanges"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 )
 
@@ -193,7 +193,7 @@ func TestRejoinInPlacePutsOwnFilesBackAfterAKill(t *testing.T) {
 	lock, err := w.r.found.Instance.LockRejoin()
 	require.NoError(t, err)
 	killed := lock.InPlace()
-	require.NoError(t, killed.Begin(t.Context(), pgrejoin.WALSelection{Diverged: true, From: 0x1742228}, nil))
+	require.NoError(t, killed.Begin(t.Context(), newdata.WALSelection{Diverged: true, From: 0x1742228}, nil))
 	require.NoError(t, killed.Rewind(t.Context(), w.r.found.From, stallWait, nil))
 	lock.Close()
 
@@ -229,18 +229,18 @@ func TestThePlanChoosesTheSavedWAL(t *testing.T) {
 	for name, c := range map[string]struct {
 		options rejoinOptions
 		change  func(*assess.Facts)
-		want    pgrejoin.WALSelection
+		want    newdata.WALSelection
 	}{
-		"diverged":     {inPlace, func(*assess.Facts) {}, pgrejoin.WALSelection{Diverged: true, From: 0x1742228}},
-		"discarded":    {rejoinOptions{inPlace: true, discard: true}, func(*assess.Facts) {}, pgrejoin.WALSelection{}},
-		"not diverged": {clone, func(f *assess.Facts) { f.Upstream.Divergence = nil }, pgrejoin.WALSelection{}},
+		"diverged":     {inPlace, func(*assess.Facts) {}, newdata.WALSelection{Diverged: true, From: 0x1742228}},
+		"discarded":    {rejoinOptions{inPlace: true, discard: true}, func(*assess.Facts) {}, newdata.WALSelection{}},
+		"not diverged": {clone, func(f *assess.Facts) { f.Upstream.Divergence = nil }, newdata.WALSelection{}},
 		"not compared": {clone, func(f *assess.Facts) {
 			f.Upstream.Divergence, f.Upstream.Compared = nil, false
-		}, pgrejoin.WALSelection{Diverged: true}},
+		}, newdata.WALSelection{Diverged: true}},
 		"damaged": {inPlace, func(f *assess.Facts) {
 			f.Upstream.Divergence, f.DiskErr = nil, datadir.ErrDamaged
-		}, pgrejoin.WALSelection{Diverged: true}},
-		"saved already": {inPlace, halfChanged, pgrejoin.WALSelection{}},
+		}, newdata.WALSelection{Diverged: true}},
+		"saved already": {inPlace, halfChanged, newdata.WALSelection{}},
 	} {
 		f := divergedFacts(t)
 		f.DataDirState.FreeInside = 20 * commandtest.Gigabyte
@@ -252,7 +252,7 @@ func TestThePlanChoosesTheSavedWAL(t *testing.T) {
 }
 
 func TestWhatAPlanInPlaceRefuses(t *testing.T) {
-	type state = pgrejoin.DataDirState
+	type state = newdata.DataDirState
 	for name, c := range map[string]struct {
 		clone  bool
 		change func(*state)
@@ -296,7 +296,7 @@ func TestWhatAPlanInPlaceRefuses(t *testing.T) {
 func TestARiskThatAppearsLaterStopsARejoin(t *testing.T) {
 	before := planRejoin(divergedFacts(t), rejoinOptions{inPlace: true})
 	now := before
-	now.Risk = history.Risk("most nodes have diverged")
+	now.Risk = rolechanges.Risk("most nodes have diverged")
 	require.Contains(t, before.changedTo(now), "it may hold acknowledged commits")
 	require.Empty(t, now.changedTo(now))
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/sys/runner"

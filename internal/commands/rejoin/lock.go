@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"pgsqlms/internal/commands/procedure"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/pg/newdata"
 )
 
 // planValidity is how long a plan that was made under the lock needs no second survey. The command may have been
@@ -57,7 +57,7 @@ func (p *rejoinProcedure) yieldToOtherRejoin() procedure.Outcome {
 	if err == nil {
 		lock.Close()
 	}
-	if !errors.Is(err, pgrejoin.ErrRejoining) { // the execution reports any other error
+	if !errors.Is(err, newdata.ErrRejoining) { // the execution reports any other error
 		return procedure.Proceed
 	}
 	p.v.unchanged, p.v.Reason = true, err.Error()+"; wait until it has ended"

@@ -14,14 +14,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/metadata"
 )
 
@@ -126,7 +126,7 @@ func TestNoPlanIsShownBesideAnotherRejoin(t *testing.T) {
 	lock := lockOf(t, w.r.found.Instance)
 	defer lock.release()
 	require.Equal(t, procedure.OutcomeFailed, p.yieldToOtherRejoin())
-	require.Contains(t, p.v.Reason, pgrejoin.ErrRejoining.Error())
+	require.Contains(t, p.v.Reason, newdata.ErrRejoining.Error())
 
 	p.dryRun = true
 	require.Equal(t, procedure.Proceed, p.yieldToOtherRejoin())
@@ -178,7 +178,7 @@ func TestOnlyAPlanThatCanBeExecutedKeepsTheLock(t *testing.T) {
 	require.NoError(t, err)
 	require.NotNil(t, p.lock.held)
 	_, err = p.facts.Instance.LockRejoin()
-	require.ErrorIs(t, err, pgrejoin.ErrRejoining)
+	require.ErrorIs(t, err, newdata.ErrRejoining)
 
 	other, err := planOnce(t.Context(), s, rejoinOptions{lockFirst: true}, time.Now())
 	require.NoError(t, err, "the execution reports the other rejoin")

@@ -12,14 +12,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/maybe"
@@ -32,13 +32,13 @@ func divergedFacts(t *testing.T) assess.Facts {
 	f := assess.Facts{
 		Survey: commandtest.Situation(t, "diverged"), Source: "n3", Programs: 15, Data: 15,
 		End: commandtest.At(2, 0x1769cd0), AskedErr: survey.ErrNotAsked,
-		DataDirState: pgrejoin.DataDirState{
-			Layout: pgrejoin.Layout{
+		DataDirState: newdata.DataDirState{
+			Layout: newdata.Layout{
 				DataDir: "/var/lib/postgresql/15/main", Writable: true, Free: 20 * commandtest.Gigabyte,
 			},
 			Work: "/var/lib/postgresql/15/main.pgsqlms-rejoin", Exists: true,
-			Files: pgrejoin.Files{Bytes: 3 * commandtest.Gigabyte, Complete: true},
-			Size:  3 * commandtest.Gigabyte, Sized: true, WAL: []pgrejoin.Segment{
+			Files: newdata.Files{Bytes: 3 * commandtest.Gigabyte, Complete: true},
+			Size:  3 * commandtest.Gigabyte, Sized: true, WAL: []newdata.Segment{
 				{Start: 0, Size: 16 << 20}, {Start: 16 << 20, Size: 16 << 20},
 			},
 		},
@@ -191,7 +191,7 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 		f.DataDirState.Unremovable = f.DataDirState.DataDir + "/conf.d"
 	})
 	diverged("mounts-unknown", rejoinOptions{}, func(f *assess.Facts) {
-		f.DataDirStateErr = errors.Join(pgrejoin.ErrMountsUnknown, &os.PathError{
+		f.DataDirStateErr = errors.Join(newdata.ErrMountsUnknown, &os.PathError{
 			Op: "open", Path: "/var/lib/postgresql/15/main/x", Err: os.ErrPermission,
 		})
 	})
@@ -285,7 +285,7 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 		f.DiskErr, f.DataErr, f.DataDirState.Empty, f.DataDirState.Size = datadir.ErrDamaged,
 			datadir.ErrDamaged, true, 0
 		f.FromErr = fmt.Errorf("%w: there is no /var/lib/postgresql/15/main/postgresql.conf",
-			pgrejoin.ErrConfigurationGone)
+			newdata.ErrConfigurationGone)
 	})
 	diverged("own-unreadable", rejoinOptions{}, func(f *assess.Facts) {
 		f.DataDirState.OwnErr = &os.PathError{
@@ -388,9 +388,9 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 		})
 	}
 	slots("slot", rejoinOptions{}, func(f *assess.Facts) {
-		f.DataDirState.Slots = []pgrejoin.OwnSlot{
-			{Name: "cdc", Kind: pgrejoin.SlotLogical}, {Name: "n2", Kind: pgrejoin.SlotPhysical},
-			{Name: "n3", Kind: pgrejoin.SlotPhysical}, {Name: "x", Kind: pgrejoin.SlotUnknown},
+		f.DataDirState.Slots = []newdata.OwnSlot{
+			{Name: "cdc", Kind: newdata.SlotLogical}, {Name: "n2", Kind: newdata.SlotPhysical},
+			{Name: "n3", Kind: newdata.SlotPhysical}, {Name: "x", Kind: newdata.SlotUnknown},
 		}
 	})
 	slots("slot-missing", rejoinOptions{}, func(f *assess.Facts) { f.UpstreamSQL.Slots = f.UpstreamSQL.Slots[1:] })
@@ -444,7 +444,7 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 	standby("slot-streaming-clone", rejoinOptions{clone: true}, func(f *assess.Facts) {
 		f.Local, f.Slot, f.UpstreamSQL.Slots = commandtest.StandbyAt(commandtest.At(2, 0x1742228)), "n2",
 			[]query.Slot{{Name: "n2", Active: true, Status: "extended"}}
-		f.DataDirState.Slots = []pgrejoin.OwnSlot{{Name: "n1", Kind: pgrejoin.SlotPhysical}}
+		f.DataDirState.Slots = []newdata.OwnSlot{{Name: "n1", Kind: newdata.SlotPhysical}}
 	})
 	standby("alone", rejoinOptions{}, func(f *assess.Facts) { f.AskedErr = commandtest.ErrSlow })
 	standby("on-the-primary", rejoinOptions{}, func(f *assess.Facts) {
@@ -660,7 +660,7 @@ const walRemoved = "requested WAL segment 000000020000000000000001 has already b
 
 func TestARewindNamesTheWALThatItFetches(t *testing.T) {
 	f := divergedFacts(t)
-	f.DataDirState.WAL, f.UpstreamWAL = []pgrejoin.Segment{{Size: 32 << 20}}, maybe.Answered[uint64](576<<20)
+	f.DataDirState.WAL, f.UpstreamWAL = []newdata.Segment{{Size: 32 << 20}}, maybe.Answered[uint64](576<<20)
 	require.Contains(t, planRejoin(f, rejoinOptions{inPlace: true}).Cost,
 		"pg_wal grows by up to 544 MB, because pg_rewind fetches the WAL files of n3")
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/procedure"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/procedure"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/resource/nodereport"

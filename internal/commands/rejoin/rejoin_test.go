@@ -18,15 +18,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/internal/sys/runner"
@@ -150,7 +150,7 @@ while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done`)
 	w.r.Every = 10 * time.Millisecond
 	w.r.askSource = func(context.Context) (remote.Source, error) { return f.Upstream, nil }
 	w.r.tryBackup = func(context.Context) error { return nil }
-	w.r.tryFiles = func(context.Context) ([]pgrejoin.Obstacle, error) { return nil, nil }
+	w.r.tryFiles = func(context.Context) ([]newdata.Obstacle, error) { return nil, nil }
 	w.r.readBackup = func(context.Context) error { return nil }
 	w.r.look = func(context.Context) (survey.Survey, error) { return w.r.found.Survey, nil }
 	w.r.replan = func(context.Context) (assess.Facts, rejoinPlan, error) { return w.r.found, w.r.plan, nil }
@@ -324,7 +324,7 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 		shown := map[string]any{}
 		require.NoError(t, json.Unmarshal(w.out.Bytes(), &shown), w.out.String())
 		require.Equal(t, "failed", shown["outcome"])
-		require.Contains(t, shown["reason"], pgrejoin.ErrRejoining.Error())
+		require.Contains(t, shown["reason"], newdata.ErrRejoining.Error())
 	})
 }
 
@@ -426,7 +426,7 @@ func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 		w := newRejoinFixture(t)
 		w.r.replan = func(context.Context) (assess.Facts, rejoinPlan, error) {
 			_, err := w.r.found.Instance.LockRejoin()
-			require.ErrorIs(t, err, pgrejoin.ErrRejoining, "nobody else begins meanwhile")
+			require.ErrorIs(t, err, newdata.ErrRejoining, "nobody else begins meanwhile")
 			p := w.r.plan
 			err = c.now(&p)
 			return w.r.found, p, err

@@ -11,16 +11,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/commandtest"
 	"pgsqlms/internal/commands/explain"
 	"pgsqlms/internal/commands/rejoin/assess"
 	"pgsqlms/internal/commands/rejoin/repair"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/metadata"
@@ -320,7 +320,7 @@ func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
 			found.Journal = append(found.Journal, attempt(time.Time{}, journal.Repair{Ended: true, Kept: kept}))
 		}
 		require.Equal(t, repair.Verdict{Final: true}, r.attempt(t.Context(), found), w.out.String())
-		there, err := pgrejoin.Of(found.Instance.Instance).OldData()
+		there, err := newdata.Of(found.Instance.Instance).OldData()
 		require.NoError(t, err)
 		require.Len(t, there, left, "repair_keep=%s", keep)
 		require.Contains(t, there, w.r.result.Kept)

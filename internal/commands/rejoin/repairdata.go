@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/commands/rejoin/assess"
 	"pgsqlms/internal/commands/rejoin/repair"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/text/console"
 )
@@ -109,7 +109,7 @@ func (r *repairer) lastingRewindFailure(ctx context.Context, found repairSurvey)
 		return ""
 	}
 	defer lock.Close()
-	var again *pgrejoin.ToolError
+	var again *newdata.ToolError
 	if err = lock.Rewindable(ctx, found.From, stallWait); !errors.As(err, &again) || again.Cause() == "" ||
 		!strings.Contains(failure, again.Cause()) {
 		return ""

@@ -13,15 +13,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/commands/check"
-	"pgsqlms/internal/commands/commandtest"
 	"pgsqlms/internal/commands/rejoin/assess"
 	"pgsqlms/internal/commands/rejoin/repair"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/sys/maybe"
@@ -83,14 +83,14 @@ func TestAPersonIsToldOfTheLastOtherCopy(t *testing.T) {
 
 // Each of these makes the repair wait, and none makes it give up.
 func TestWhatARepairWaitsFor(t *testing.T) {
-	onSource := func(path string, kind pgrejoin.ObstacleKind) func(*assess.Facts) {
+	onSource := func(path string, kind newdata.ObstacleKind) func(*assess.Facts) {
 		return func(f *assess.Facts) {
-			f.SourceFiles = maybe.Answered([]pgrejoin.Obstacle{{Path: path, Kind: kind}})
+			f.SourceFiles = maybe.Answered([]newdata.Obstacle{{Path: path, Kind: kind}})
 		}
 	}
-	here := func(path string, kind pgrejoin.ObstacleKind) func(*assess.Facts) {
+	here := func(path string, kind newdata.ObstacleKind) func(*assess.Facts) {
 		return func(f *assess.Facts) {
-			f.DataDirState.Files.Obstacles = []pgrejoin.Obstacle{{Path: path, Kind: kind}}
+			f.DataDirState.Files.Obstacles = []newdata.Obstacle{{Path: path, Kind: kind}}
 		}
 	}
 	for name, c := range map[string]struct {
@@ -106,17 +106,17 @@ func TestWhatARepairWaitsFor(t *testing.T) {
 			withoutOtherStandby(f)
 			f.DataDirState.Files.Complete = false
 		}, "size of the data is not known", false},
-		"root's file": {onSource("a.bak", pgrejoin.Unreadable),
+		"root's file": {onSource("a.bak", newdata.Unreadable),
 			"of n3, a.bak cannot be read by postgres", false},
-		"a socket": {onSource(".s.PGSQL.5432", pgrejoin.Special), ".s.PGSQL.5432 is a socket", true},
-		"root's lost+found": {onSource("pg_tblspc/7/lost+found", pgrejoin.Unreadable),
+		"a socket": {onSource(".s.PGSQL.5432", newdata.Special), ".s.PGSQL.5432 is a socket", true},
+		"root's lost+found": {onSource("pg_tblspc/7/lost+found", newdata.Unreadable),
 			"lost+found cannot be read", true},
 		"no rights": {func(f *assess.Facts) {
 			f.UpstreamSQL.Allowed = false
 		}, "may not read the primary's files", true},
-		"a read-only table": {here("base/5/16384", pgrejoin.ReadOnly),
+		"a read-only table": {here("base/5/16384", newdata.ReadOnly),
 			"main/base/5/16384 cannot be written to", false},
-		"an immutable file":  {here("pg_hba.conf", pgrejoin.Stuck), "main/pg_hba.conf cannot be changed", false},
+		"an immutable file":  {here("pg_hba.conf", newdata.Stuck), "main/pg_hba.conf cannot be changed", false},
 		"no free connection": {func(f *assess.Facts) { f.BackupErr = commandtest.ErrSlow }, "n3 refuses", false},
 	} {
 		for _, mode := range []string{metadata.RepairRewind, metadata.RepairCopy} {
@@ -212,7 +212,7 @@ func TestAWayBackIsKeptUntilTheNodeStreams(t *testing.T) {
 			last := journal.Repairs(w.survey().Journal)[0].Repair
 			require.True(t, last.OnlyWAL && last.Kept == w.r.result.Kept)
 			f := check.Facts{Survey: commandtest.Situation(t, "healthy")}
-			f.OldData = maybe.Of(pgrejoin.Of(w.r.found.Instance.Instance).KeptData())
+			f.OldData = maybe.Of(newdata.Of(w.r.found.Instance.Instance).KeptData())
 			require.Contains(t, fmt.Sprint(commandtest.NotOK(check.ViewOf(f).Findings)),
 				"the WAL that only this node had before a rejoin")
 		})
@@ -286,7 +286,7 @@ func TestAWayBackOutlastsNoLaterRepair(t *testing.T) {
 	}
 	w.attempt(ctx)
 	require.NoError(t, os.WriteFile(w.repairer.journal.(journalFiles).stored, text, 0o600))
-	dir, waits := pgrejoin.Of(w.r.found.Instance.Instance), repair.Verdict{Reason: "no disk space"}
+	dir, waits := newdata.Of(w.r.found.Instance.Instance), repair.Verdict{Reason: "no disk space"}
 
 	w.Write("data/backup_label", "")
 	w.repairer.withoutAttempt(t.Context(), w.survey(), waits)
@@ -344,8 +344,8 @@ func TestALateObstacleIsNoAttempt(t *testing.T) {
 			f.plan.SafetyCopy, f.plan.NoSafetyCopy = false, "no disk space"
 		},
 		"root's file": func(w soleCopy, _ *repairSurvey) {
-			w.r.tryFiles = func(context.Context) ([]pgrejoin.Obstacle, error) {
-				return []pgrejoin.Obstacle{{Path: "a.bak"}}, nil
+			w.r.tryFiles = func(context.Context) ([]newdata.Obstacle, error) {
+				return []newdata.Obstacle{{Path: "a.bak"}}, nil
 			}
 		},
 	} {
@@ -416,8 +416,8 @@ func TestAFailedCloneIsNotRepeatedWhileItsCauseHolds(t *testing.T) {
 func TestNoDataAreRemovedForASourceThatCannotBeRead(t *testing.T) {
 	for name, change := range map[string]func(*rejoiner){
 		"a.bak cannot be read": func(r *rejoiner) {
-			r.tryFiles = func(context.Context) ([]pgrejoin.Obstacle, error) {
-				return []pgrejoin.Obstacle{{Path: "a.bak"}}, nil
+			r.tryFiles = func(context.Context) ([]newdata.Obstacle, error) {
+				return []newdata.Obstacle{{Path: "a.bak"}}, nil
 			}
 		},
 		"could not open file": func(r *rejoiner) {
@@ -444,7 +444,7 @@ func TestAnUnknownSizeIsNoLackOfDiskSpace(t *testing.T) {
 
 func TestNoCloneInPlaceMapsADirectoryThatEndsInABackslash(t *testing.T) {
 	f := divergedFacts(t)
-	f.UpstreamSQL.Tablespaces, f.UpstreamSQL.Locations = 1, pgrejoin.Tablespaces{"7": `/space\`}
+	f.UpstreamSQL.Tablespaces, f.UpstreamSQL.Locations = 1, newdata.Tablespaces{"7": `/space\`}
 	p := planRejoin(f, rejoinOptions{inPlace: true, clone: true})
 	require.True(t, p.Refused)
 	require.Contains(t, p.NoClone, "ends in a backslash")

@@ -15,15 +15,15 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/commandtest"
 	"pgsqlms/internal/commands/rejoin/assess"
 	"pgsqlms/internal/commands/rejoin/repair"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/store/journal"
@@ -198,7 +198,7 @@ func TestAStandbyLeavesTheListFirst(t *testing.T) {
 	w.r.work, err = w.r.node.Lock(w.r.found.Instance)
 	require.NoError(t, err)
 	defer w.r.work.Close()
-	require.ErrorAs(t, w.r.rebuild(t.Context()), new(*pgrejoin.ToolError))
+	require.ErrorAs(t, w.r.rebuild(t.Context()), new(*newdata.ToolError))
 	looks, err := os.ReadFile(filepath.Join(w.Dir, "looks-before"))
 	require.NoError(t, err)
 	require.Len(t, looks, 3, w.out.String())
@@ -288,7 +288,7 @@ func TestWithoutAPrimaryWholeDataAreMadeReadyToStart(t *testing.T) {
 		w := newSoleCopy(t, metadata.RepairRewind)
 		lock, err := w.r.node.Lock(w.r.found.Instance)
 		require.NoError(t, err)
-		require.NoError(t, lock.InPlace().Begin(t.Context(), pgrejoin.WALSelection{}, nil))
+		require.NoError(t, lock.InPlace().Begin(t.Context(), newdata.WALSelection{}, nil))
 		lock.Close()
 		found := w.survey()
 		if found.Source = c.source; c.automatic {
@@ -376,7 +376,7 @@ func TestFreedDiskSpaceEndsThePauses(t *testing.T) {
 	r := &repairer{starts: startPace{pause: longestStartPause}}
 	isRepairedWith := func(segments int) bool {
 		found := toRepair(t, metadata.RepairCopy, nil)
-		found.Journal, found.DataDirState.WAL = []journal.Entry{failed, failed}, make([]pgrejoin.Segment, segments)
+		found.Journal, found.DataDirState.WAL = []journal.Entry{failed, failed}, make([]newdata.Segment, segments)
 		r.noteRoom(found)
 		found.HasMoreRoom = r.hasMoreRoom
 		return repair.Judge(metadata.RepairCopy, found.Situation, now).Repair

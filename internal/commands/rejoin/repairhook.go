@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/commands/alert"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/sys/runner"
 )

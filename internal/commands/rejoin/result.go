@@ -3,8 +3,8 @@ package rejoin
 import (
 	"cmp"
 
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
+	"pgsqlms/internal/commands/shared/procedure"
 )
 
 // rejoinResult is what a rejoin has done, and how it has ended. The repair process decides by it, and View shows it.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"pgsqlms/internal/commands/rejoin/assess"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/text/console"
 )
 
@@ -46,7 +46,7 @@ func (r *rejoiner) rewindable(ctx context.Context) error {
 // cloneInstead switches the plan to a new copy after pg_rewind has failed, if a copy is allowed. It does not for a
 // primary that is unreachable or stalled: the data are no worse than before, and a copy would have no source.
 func (r *rejoiner) cloneInstead(ctx context.Context, why error) error {
-	if ctx.Err() != nil || errors.Is(why, pgrejoin.ErrConnectionLost) || errors.Is(why, pgrejoin.ErrStalled) ||
+	if ctx.Err() != nil || errors.Is(why, newdata.ErrConnectionLost) || errors.Is(why, newdata.ErrStalled) ||
 		errors.Is(why, errPrevented) {
 		return why
 	}

@@ -14,12 +14,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/procedure"
 	"pgsqlms/internal/pg/datadir"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/remote"
 )
 
@@ -173,7 +173,7 @@ echo "pg_rewind: error: server closed the connection unexpectedly" >&2; exit 1`)
 	p, err := assess.Queries{Instance: w.r.found.Instance}.DataDirState(t.Context())
 	require.NoError(t, err)
 	require.False(t, p.Exists)
-	require.Equal(t, pgrejoin.Elsewhere{WALLink: "/wal/15", Tablespaces: 1}, p.Elsewhere)
+	require.Equal(t, newdata.Elsewhere{WALLink: "/wal/15", Tablespaces: 1}, p.Elsewhere)
 	require.Positive(t, p.Left)
 	f := w.r.found
 	f.DataDirState, f.DiskErr, f.DataErr = p, datadir.ErrDamaged, datadir.ErrDamaged

@@ -11,14 +11,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/explain"
-	"pgsqlms/internal/commands/history"
 	"pgsqlms/internal/commands/rejoin/repair"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/rolechanges"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/commands/status"
-	"pgsqlms/internal/commands/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/sys/maybe"
@@ -159,7 +159,7 @@ func TestNoProofOutlastsAnAbandonedTimeline(t *testing.T) {
 		// no commit was acknowledged there
 		"timeline=8 node=n1 from=6@0/2000,5@0/1000 past=" + elected + abandoned + earlier: true,
 	} {
-		s := history.Sources{
+		s := rolechanges.Sources{
 			Resource: crm.Resource{Name: "pgsqld"},
 			CIB:      crm.CIB{Properties: map[string]string{crm.PropertyName("pgsqld"): "serial=9 " + record}},
 		}
@@ -182,7 +182,7 @@ func TestAnElectionDoesNotProveWhatAForcedPromotionGaveUp(t *testing.T) {
 		"n2 was elected":               {",7:1795271500:n1:n2:fenced:%:?+", "n1", true},
 		"the force was used earlier":   {",6:1795271500:n1:n2:fenced:%:?+,5:1795271000:n1:n3:fenced:%:?-", "n1", true},
 	} {
-		s := history.Sources{
+		s := rolechanges.Sources{
 			Resource: crm.Resource{Name: "pgsqld"},
 			CIB:      crm.CIB{Properties: map[string]string{crm.PropertyName("pgsqld"): elected + c.past}},
 		}

@@ -5,14 +5,14 @@ import (
 	"errors"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/text/console"
@@ -60,7 +60,7 @@ type rejoiner struct {
 	askRewind  func(context.Context) (remote.RewindSource, error)
 	askPrimary func(context.Context, assess.Facts) survey.Answer
 	tryBackup  func(context.Context) error
-	tryFiles   func(context.Context) ([]pgrejoin.Obstacle, error)
+	tryFiles   func(context.Context) ([]newdata.Obstacle, error)
 	readBackup func(context.Context) error
 
 	// look surveys the cluster again. Tests replace it to simulate the loss of a standby.
@@ -88,7 +88,7 @@ func newRejoiner(c *cli.Call, s System, o rejoinOptions, found assess.Facts, pla
 	}
 	r.askPrimary = s.Node.AskSourceReport
 	r.tryBackup = func(ctx context.Context) error { return r.queries().TryBackup(ctx, r.found.From) }
-	r.tryFiles = func(ctx context.Context) ([]pgrejoin.Obstacle, error) { return s.Node.TrySource(ctx, &r.found).Get() }
+	r.tryFiles = func(ctx context.Context) ([]newdata.Obstacle, error) { return s.Node.TrySource(ctx, &r.found).Get() }
 	r.readBackup = func(ctx context.Context) error {
 		return r.queries().RunBackupTrial(ctx, r.clone().Trial(), r.found.From)
 	}

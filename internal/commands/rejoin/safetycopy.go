@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"sync"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
+	"pgsqlms/internal/pg/newdata"
 )
 
 // errPrevented marks an obstacle that has come up since the plan was made. The next survey sees it, too, and waits.
@@ -66,7 +66,7 @@ func (r *rejoiner) verifyFiles(ctx context.Context) error {
 }
 
 // trySourceFiles returns the obstacles among the primary's files. tried is false if the role may not open them.
-func (r *rejoiner) trySourceFiles(ctx context.Context) (all []pgrejoin.Obstacle, tried bool, err error) {
+func (r *rejoiner) trySourceFiles(ctx context.Context) (all []newdata.Obstacle, tried bool, err error) {
 	if !r.found.MayTrySource() {
 		return nil, false, nil
 	}
@@ -76,7 +76,7 @@ func (r *rejoiner) trySourceFiles(ctx context.Context) (all []pgrejoin.Obstacle,
 	return all, true, nil
 }
 
-func (r *rejoiner) preventedBy(all []pgrejoin.Obstacle) error {
+func (r *rejoiner) preventedBy(all []newdata.Obstacle) error {
 	return fmt.Errorf("%s: %w", diagnosis.SourceObstaclesText(all, r.plan.Primary, r.found.Instance.User.Name),
 		errPrevented)
 }
@@ -97,14 +97,14 @@ func (r *rejoiner) whileSourceLasts(ctx context.Context, run func(context.Contex
 				continue
 			}
 			if gone := r.checkSilentPrimary(running, nil, 0); gone != nil {
-				end(fmt.Errorf("%w: %w", pgrejoin.ErrConnectionLost, gone))
+				end(fmt.Errorf("%w: %w", newdata.ErrConnectionLost, gone))
 			}
 		}
 	})
 	err := run(running)
 	end(nil)
 	watching.Wait()
-	if cause := context.Cause(running); err != nil && errors.Is(cause, pgrejoin.ErrConnectionLost) {
+	if cause := context.Cause(running); err != nil && errors.Is(cause, newdata.ErrConnectionLost) {
 		return cause
 	}
 	return err

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/runner"
@@ -38,7 +38,7 @@ func (e sourceError) Unwrap() error { return e.error }
 
 // isSourceLost reports whether a rejoin has failed because the primary was gone, or was replaced.
 func isSourceLost(err error) bool {
-	return errors.As(err, new(sourceError)) || errors.Is(err, pgrejoin.ErrConnectionLost)
+	return errors.As(err, new(sourceError)) || errors.Is(err, newdata.ErrConnectionLost)
 }
 
 // verifySource returns an error unless the planned primary is reachable and unchanged. It is called before old data are

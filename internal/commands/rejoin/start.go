@@ -8,14 +8,14 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/resource/nodereport"
 	"pgsqlms/internal/sys/runner"
@@ -68,7 +68,7 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	defer cancel()
 	over := time.AfterFunc(wait, cancel)
 	defer over.Stop()
-	var replay pgrejoin.Replay
+	var replay newdata.Replay
 	var compared time.Time
 	missing, err := r.Eagerly().Poll(bounded, func(ctx context.Context) (missing, fatal error) {
 		doubt, missing := r.checkStreaming(ctx)

@@ -4,14 +4,14 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/maybe"
@@ -44,7 +44,7 @@ type Node interface {
 	Survey(ctx context.Context, now time.Time, locked bool) (assess.Facts, Work, error)
 
 	// TrySource has the primary open its files.
-	TrySource(ctx context.Context, f *assess.Facts) maybe.Result[[]pgrejoin.Obstacle]
+	TrySource(ctx context.Context, f *assess.Facts) maybe.Result[[]newdata.Obstacle]
 
 	// AskSourceReport returns the primary's report.
 	AskSourceReport(ctx context.Context, f assess.Facts) survey.Answer
@@ -69,7 +69,7 @@ type InstanceQueries interface {
 	RunBackupTrial(ctx context.Context, t remote.BackupTrial, c pg.Conninfo) error
 }
 
-// Work is the data of an instance under their lock. pgrejoin.Rejoin documents each method.
+// Work is the data of an instance under their lock. newdata.Rejoin documents each method.
 type Work interface {
 	Close()
 	Dir() string
@@ -83,25 +83,25 @@ type Work interface {
 	InPlace() InPlaceWork
 
 	// Beside returns the rejoin that makes new data beside the old. The simulator has none.
-	Beside() *pgrejoin.Rejoin
+	Beside() *newdata.Rejoin
 }
 
-// InPlaceWork changes the data where they are. pgrejoin.InPlace documents each method.
+// InPlaceWork changes the data where they are. newdata.InPlace documents each method.
 type InPlaceWork interface {
-	Begin(ctx context.Context, save pgrejoin.WALSelection, primary pgrejoin.Tablespaces) error
+	Begin(ctx context.Context, save newdata.WALSelection, primary newdata.Tablespaces) error
 	KeepSafetyCopy(
-		ctx context.Context, now time.Time, fork wal.Position, keep pgrejoin.WALSelection, told func(done uint64),
+		ctx context.Context, now time.Time, fork wal.Position, keep newdata.WALSelection, told func(done uint64),
 	) error
 	SafetyCopy() string
 	Changed() bool
-	Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration, told pgrejoin.Progress) error
-	Clone(ctx context.Context, c pgrejoin.Clone, primary pgrejoin.Tablespaces) error
+	Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration, told newdata.Progress) error
+	Clone(ctx context.Context, c newdata.Clone, primary newdata.Tablespaces) error
 	PutBack(ctx context.Context) (done bool, err error)
 	Finish(now time.Time) (kept string, err error)
 	Abandon() (unfinished bool, err error)
 }
 
-// OldData is what earlier rejoins have kept. pgrejoin.DataDir documents each method.
+// OldData is what earlier rejoins have kept. newdata.DataDir documents each method.
 type OldData interface {
 	OldData() ([]string, error)
 	RemoveOldData(path string) error
@@ -117,7 +117,7 @@ func localSystem(s survey.Surveyor) System {
 type localNode struct{ survey.Surveyor }
 
 func (n localNode) Survey(ctx context.Context, now time.Time, locked bool) (f assess.Facts, work Work, err error) {
-	var lock *pgrejoin.Rejoin
+	var lock *newdata.Rejoin
 	if locked {
 		f.Survey, lock, err = n.LookLocked(ctx, now)
 	} else {
@@ -132,7 +132,7 @@ func (n localNode) Survey(ctx context.Context, now time.Time, locked bool) (f as
 	return f, work, err
 }
 
-func (n localNode) TrySource(ctx context.Context, f *assess.Facts) maybe.Result[[]pgrejoin.Obstacle] {
+func (n localNode) TrySource(ctx context.Context, f *assess.Facts) maybe.Result[[]newdata.Obstacle] {
 	return assess.TrySource(ctx, n.Surveyor, f)
 }
 
@@ -153,10 +153,10 @@ func (localNode) Lock(i survey.Instance) (Work, error) {
 	return localWork{lock}, nil
 }
 
-func (localNode) OldData(i survey.Instance) OldData { return pgrejoin.Of(i.Instance) }
+func (localNode) OldData(i survey.Instance) OldData { return newdata.Of(i.Instance) }
 
 // localWork implements Work for this machine.
-type localWork struct{ *pgrejoin.Rejoin }
+type localWork struct{ *newdata.Rejoin }
 
-func (w localWork) InPlace() InPlaceWork     { return w.Rejoin.InPlace() }
-func (w localWork) Beside() *pgrejoin.Rejoin { return w.Rejoin }
+func (w localWork) InPlace() InPlaceWork    { return w.Rejoin.InPlace() }
+func (w localWork) Beside() *newdata.Rejoin { return w.Rejoin }

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/rejoin/assess"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/procedure"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"

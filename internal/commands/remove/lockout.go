@@ -8,10 +8,10 @@ import (
 	"net/netip"
 	"slices"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/procedure"
 	"pgsqlms/internal/commands/setup"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"

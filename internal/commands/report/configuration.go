@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/internal/store/journal"

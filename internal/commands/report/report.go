@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/resource/parameters"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/text/console"

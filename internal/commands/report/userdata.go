@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/wording"
 	"pgsqlms/internal/sys/runner"

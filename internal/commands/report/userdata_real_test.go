@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/pgtest"
 )
 

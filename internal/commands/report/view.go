@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
+	"pgsqlms/internal/commands/shared/cli"
 	"pgsqlms/internal/text/console"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/sys/maybe"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 )
 
 // A restart is to put the primary's pending settings in force. Its switchover would undo them instead, if the next

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
@@ -51,7 +51,8 @@ func (r *restarter) restartInPlaceInstead(
 // pauseAndRestart pauses the pools and then requests the restart, because the agent may act on the request at any
 // moment.
 func (r *restarter) pauseAndRestart(ctx context.Context, found survey.Survey, i *instanceRestart) error {
-	keeper, resumed, err := pause.Start(ctx, &r.Runner, found, r.v.pools, pause.Task{From: i.Node, Target: i.Node})
+	task := poolpause.Task{From: i.Node, Target: i.Node}
+	keeper, resumed, err := poolpause.Start(ctx, &r.Runner, found, r.v.pools, task)
 	if err != nil {
 		r.v.Pools = resumed
 		return fmt.Errorf("%s was not restarted: %w", i.Node, err)
@@ -62,7 +63,7 @@ func (r *restarter) pauseAndRestart(ctx context.Context, found survey.Survey, i 
 	err = r.requestRestart(ctx, found, i, keeper.Release)
 	keeper.Release()
 	r.v.Pools = keeper.Wait()
-	return cmp.Or(err, pause.NotResumed(r.v.Pools))
+	return cmp.Or(err, poolpause.NotResumed(r.v.Pools))
 }
 
 // requestRestart requests the restart and waits for it. It calls back as soon as the new server accepts writes.

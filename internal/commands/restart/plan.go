@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pgbouncer"
@@ -121,7 +121,7 @@ func (p *restartPlan) refuseAfterFailover(first procedure.FirstPrimary, o restar
 
 // withPools checks the pools before any instance is restarted, and adds their step. Only the primary's restart needs
 // them.
-func (p *restartPlan) withPools(ctx context.Context, pools pause.Choice, found survey.Survey) {
+func (p *restartPlan) withPools(ctx context.Context, pools poolpause.Choice, found survey.Survey) {
 	n := slices.IndexFunc(p.Instances, func(i instanceRestart) bool { return i.Primary })
 	if n < 0 {
 		return
@@ -137,7 +137,8 @@ func (p *restartPlan) withPools(ctx context.Context, pools pause.Choice, found s
 	p.Steps = slices.Insert(p.Steps, n,
 		fmt.Sprintf(
 			"%s: the clients wait %s, at most %s; if their transactions take more than %s, the command ends here",
-			pause.Names(p.pools), during, console.Duration(pause.Limit), console.Duration(pause.TransactionWait)))
+			poolpause.Names(p.pools), during, console.Duration(poolpause.Limit),
+			console.Duration(poolpause.TransactionWait)))
 }
 
 // needsSwitchover reports whether the plan includes a switchover.

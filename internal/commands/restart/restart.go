@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/text/console"
 )
 
@@ -42,7 +42,7 @@ func Command() cli.Command {
 type restartOptions struct {
 	procedure.Consent
 	pending bool
-	pools   pause.Choice
+	pools   poolpause.Choice
 	nodes   []string // empty for all
 }
 

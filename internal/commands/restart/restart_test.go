@@ -15,12 +15,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
@@ -296,7 +296,7 @@ func TestRestartChecksPools(t *testing.T) {
 func TestRestartInPlacePausesFirst(t *testing.T) {
 	w := commandtest.NewFakeCluster(t)
 	w.Tool("attrd_updater", "exit 1")
-	pools, err := pause.Parse([]string{"host=" + t.TempDir() + " user=admin"}, nil) // nobody listens there
+	pools, err := poolpause.Parse([]string{"host=" + t.TempDir() + " user=admin"}, nil) // nobody listens there
 	require.NoError(t, err)
 	r := newRestarter(w.Call, survey.NewSurveyor(w.Call.Environ, "pgsqld"), restartOptions{})
 	r.v.pools = pools
@@ -333,11 +333,12 @@ func TestWhatTheNextPrimaryWouldLack(t *testing.T) {
 }
 
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == pause.ProcessName { // the commands run their own executable to pause the pools
+	// The commands run their own executable to pause the pools.
+	if len(os.Args) > 1 && os.Args[1] == poolpause.ProcessName {
 		c := cli.NewCall(cli.Process{
 			Args: os.Args[1:], Environ: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
 		})
-		os.Exit(int(c.RunAction(context.Background(), pause.ProcessName, pause.Command().Setup(nil))))
+		os.Exit(int(c.RunAction(context.Background(), poolpause.ProcessName, poolpause.Command().Setup(nil))))
 	}
 	os.Exit(m.Run())
 }

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/wal"
@@ -305,7 +305,7 @@ func (r *restarter) restartBySwitchover(ctx context.Context, i *instanceRestart)
 		return fmt.Errorf("the switchover to %s ended with %q: %s", moved.Target, moved.Outcome,
 			cmp.Or(moved.Reason, moved.ClearError))
 	}
-	if err := pause.NotResumed(moved.Pools); err != nil {
+	if err := poolpause.NotResumed(moved.Pools); err != nil {
 		return err
 	}
 	if err := r.awaitBack(ctx, found, i); err != nil {

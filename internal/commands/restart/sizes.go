@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/text/console"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/commandtest"
+	"pgsqlms/internal/commands/shared/commandtest"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/sys/maybe"

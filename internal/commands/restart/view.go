@@ -3,10 +3,10 @@ package restart
 import (
 	"strings"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
 	"pgsqlms/internal/commands/switchover"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
@@ -29,9 +29,9 @@ type View struct {
 	// not known
 	CommitGapSeconds *float64 `json:"without_commits_seconds"`
 	// the PgBouncers that were paused while the primary was restarted
-	Pools []pause.Pool `json:"pools,omitempty"`
-	ToDo  string       `json:"to_do,omitempty"`
-	GoOn  string       `json:"go_on,omitempty"` // the command that restarts the remaining instances
+	Pools []poolpause.Pool `json:"pools,omitempty"`
+	ToDo  string           `json:"to_do,omitempty"`
+	GoOn  string           `json:"go_on,omitempty"` // the command that restarts the remaining instances
 }
 
 func (v *View) Findings() diagnosis.Findings { return v.Checks }
@@ -91,7 +91,7 @@ func (v View) EndText(s console.Style) string {
 			console.OrUnknown(v.Primary, true))
 	}
 	switchover.GapText(e, v.CommitGapSeconds, v.GapSeconds, v.GapSource)
-	pause.PoolsText(e, v.Pools)
+	poolpause.PoolsText(e, v.Pools)
 	e.ToDo(v.ToDo)
 	if v.GoOn != "" {
 		e.Line("the rest: %s", v.GoOn)

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/plan"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/resource/topology"
 	"pgsqlms/internal/text/console"
@@ -56,7 +56,7 @@ func (p *joinPlanner) addAdmission(text string) {
 	}
 	p.AddChange(text+p.syncChange(), crm.Join(p.Primitive.Clone, p.Node))
 	step := &p.Steps[len(p.Steps)-1]
-	step.Do, step.Until, step.Timeout, step.Every = nil, a.try, rejoin.LongestReplay, admissionEvery
+	step.Do, step.Until, step.Timeout, step.Every = nil, a.try, newdata.LongestReplay, admissionEvery
 }
 
 func (p *joinPlanner) reportOf(ctx context.Context, node string) (query.Report, error) {

@@ -10,13 +10,13 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/host"
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/sys/runner"
@@ -211,22 +211,24 @@ func (p *joinPlanner) clone(ctx context.Context) error {
 type filler struct {
 	text, byHand string
 	verify       func(context.Context) error // runs just before the old contents are removed
-	fill         func(context.Context, rejoin.Progress) error
+	fill         func(context.Context, newdata.Progress) error
 }
 
 // primaryFiller fills the data directory with pg_basebackup.
 func (p *joinPlanner) primaryFiller() filler {
 	l, s, params := p.Layout, p.source, ParametersOf(p.Primitive.Params)
-	clone := rejoin.Clone{From: s.at, Fast: true, MaxRate: *cmp.Or(p.o.MaxRate, &params.CloneMaxRate), Stall: stallWait}
+	clone := newdata.Clone{
+		From: s.at, Fast: true, MaxRate: *cmp.Or(p.o.MaxRate, &params.CloneMaxRate), Stall: stallWait,
+	}
 	return filler{
 		text: "clone " + s.node + " into " + l.DataDir + " with pg_basebackup" + console.RateLimit(clone.MaxRate),
 		byHand: plan.ByHand(runner.Cmd{Path: l.Program("pg_basebackup"), User: &l.User, Args: slices.Concat(
 			[]string{"-D", l.DataDir, "-h", s.node, "-p", l.PortText(), "-U", p.login.user}, clone.Options(),
 			[]string{"--label=" + datadir.OwnLabel})}),
 		verify: func(ctx context.Context) error { return p.verifySource(ctx, clone) },
-		fill: func(ctx context.Context, progress rejoin.Progress) error {
+		fill: func(ctx context.Context, progress newdata.Progress) error {
 			clone.Told = progress
-			return rejoin.Of(p.DB).Clone(ctx, clone)
+			return newdata.Of(p.DB).Clone(ctx, clone)
 		},
 	}
 }
@@ -249,7 +251,7 @@ func (p *joinPlanner) addBaseBackup() {
 		Text: by.text,
 		ByHand: strings.Join([]string{p.emptyByHand(f), by.byHand, plan.ByHand(signal), copyLinkedByHand, reset.Shown},
 			"\n"),
-		Do: func(ctx context.Context, progress rejoin.Progress) error {
+		Do: func(ctx context.Context, progress newdata.Progress) error {
 			if err := p.checkStillDisposable(ctx); err != nil {
 				return err
 			}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 )
 
 // checkSourceFiles refuses a primary with files on which pg_basebackup would fail.
@@ -23,7 +23,7 @@ func (p *joinPlanner) checkSourceFiles(ctx context.Context) error {
 
 // trySourceFiles returns the primary's files on which pg_basebackup would fail. tried is false if the role may not open
 // them.
-func (p *joinPlanner) trySourceFiles(ctx context.Context) (all []rejoin.Obstacle, tried bool, err error) {
+func (p *joinPlanner) trySourceFiles(ctx context.Context) (all []newdata.Obstacle, tried bool, err error) {
 	s := &p.source
 	bounded, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
@@ -34,14 +34,14 @@ func (p *joinPlanner) trySourceFiles(ctx context.Context) (all []rejoin.Obstacle
 	if err != nil && !query.IsNoPrivilege(err) {
 		return nil, false, fmt.Errorf("the files of %s could not be tried: %w", s.node, err)
 	}
-	return rejoin.AgainstClone(all), err == nil && rights.Allowed, nil
+	return newdata.AgainstClone(all), err == nil && rights.Allowed, nil
 }
 
 // verifySource returns an error unless the primary would give a base backup. It runs just before the old contents are
 // removed.
-func (p *joinPlanner) verifySource(ctx context.Context, clone rejoin.Clone) error {
+func (p *joinPlanner) verifySource(ctx context.Context, clone newdata.Clone) error {
 	s := &p.source
-	all, err := rejoin.CloneTrial{
+	all, err := newdata.CloneTrial{
 		Connect: func(ctx context.Context) error { return p.DB.TryBackup(ctx, s.at) }, ConnectWait: connectWait,
 		Files: p.trySourceFiles,
 		Backup: func(ctx context.Context) error {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/commands/setup/plan"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/pg/wal"
@@ -31,9 +31,9 @@ func (p *joinPlanner) chooseBackup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.backup, err = rejoin.BackupOf(loaded.Settings["restore_command"].Value); err != nil {
+	if p.backup, err = newdata.BackupOf(loaded.Settings["restore_command"].Value); err != nil {
 		p.Checks.Fail(checkBackup, "", "restore_command on "+s.node+": "+console.FirstLine(err),
-			rejoin.BackupCommands, rejoin.NoBackupToDo)
+			newdata.BackupCommands, newdata.NoBackupToDo)
 		return nil
 	}
 	p.backup.System = s.report.System
@@ -46,7 +46,7 @@ func (p *joinPlanner) chooseBackup(ctx context.Context) error {
 	if _, needsVariables := s.config.files[s.config.environmentFile()]; needsVariables {
 		return nil // the tool can be asked only once that file is copied
 	}
-	if err := rejoin.Of(p.DB).FindBackup(ctx, p.backup); err != nil {
+	if err := newdata.Of(p.DB).FindBackup(ctx, p.backup); err != nil {
 		p.Checks.Fail(checkBackup, "", console.FirstLine(err), "a backup of this cluster that this node can read",
 			"set "+p.backup.Tool+" up here with the configuration and keys that "+s.node+" has, and take a backup if "+
 				"this cluster has none; or leave --from-backup out")
@@ -58,7 +58,7 @@ func (p *joinPlanner) chooseBackup(ctx context.Context) error {
 
 // backupFiller fills the data directory from the last backup. The WAL since then comes from the archive.
 func (p *joinPlanner) backupFiller() filler {
-	data, l := rejoin.Of(p.DB), p.Layout
+	data, l := newdata.Of(p.DB), p.Layout
 	program, args := p.backup.RestoreCommand(l.DataDir, l.User.Name, p.Node)
 	return filler{
 		text: "restore the last backup of " + p.backup.Tool + " into " + l.DataDir + ", with the configuration of " +
@@ -66,7 +66,7 @@ func (p *joinPlanner) backupFiller() filler {
 		byHand: plan.ByHand(runner.Cmd{Path: program, Args: args, User: &l.User}) +
 			"\n# replace the configuration files in the data directory by those of " + p.source.node,
 		verify: func(ctx context.Context) error { return data.FindBackup(ctx, p.backup) },
-		fill: func(ctx context.Context, _ rejoin.Progress) error {
+		fill: func(ctx context.Context, _ newdata.Progress) error {
 			if err := data.Restore(ctx, p.backup, p.Node, stallWait); err != nil {
 				return err
 			}

@@ -9,15 +9,15 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/commands/setup/pcs"
 	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
@@ -204,7 +204,7 @@ func (p *initPlanner) addSingleUserRun() {
 	p.Steps = append(p.Steps, plan.Step{
 		Text: "record the settings in pg_control, in single-user mode", ByHand: plan.ByHand(single) + " </dev/null",
 		Timeout: plan.ShutdownWait,
-		Do:      plan.WithoutProgress(rejoin.Of(p.DB).RunSingleUser),
+		Do:      plan.WithoutProgress(newdata.Of(p.DB).RunSingleUser),
 	})
 }
 

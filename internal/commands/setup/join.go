@@ -9,16 +9,16 @@ import (
 	"strconv"
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/hba"
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/commands/setup/plan"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
 )
@@ -42,7 +42,7 @@ type joinPlanner struct {
 	o JoinOptions
 
 	source   source
-	backup   rejoin.Backup // with FromBackup
+	backup   newdata.Backup // with FromBackup
 	compared comparison
 }
 

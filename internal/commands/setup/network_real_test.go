@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/setuptest"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/pg/pgtest"
 )
 

@@ -6,11 +6,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/hba"
 	"pgsqlms/internal/commands/setup/network"
 	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/commands/setup/setuptest"
+	"pgsqlms/internal/commands/shared/diagnosis"
 )
 
 const warning, refusal = diagnosis.LevelWarning, diagnosis.LevelError

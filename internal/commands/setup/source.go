@@ -11,8 +11,8 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/text/console"
 )
@@ -28,7 +28,7 @@ type source struct {
 	config      sourceConfig
 	directories []string // that its configuration includes
 	tablespaces []string
-	trial       rejoin.Trial
+	trial       newdata.Trial
 }
 
 const checkPrimary = "primary"

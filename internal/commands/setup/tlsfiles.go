@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/commands/setup/local"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/text/console"
@@ -84,7 +84,7 @@ func (p *joinPlanner) linkedTLSFiles(ctx context.Context) (string, error) {
 	warnings, err := remote.BackupTrial{Stall: stallWait}.Run(ctx, p.DB.Client, p.source.at)
 	var linked []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if file, _ := filepath.Rel(p.Layout.DataDir, files[name]); rejoin.IsLeftOut(file, warnings) {
+		if file, _ := filepath.Rel(p.Layout.DataDir, files[name]); newdata.IsLeftOut(file, warnings) {
 			linked = append(linked, fmt.Sprintf("%s %q", name, file))
 		}
 	}

@@ -3,7 +3,7 @@ package setup
 import (
 	"context"
 
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/sys/maybe"

@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/resource/topology"
 	"pgsqlms/internal/text/shell"
 	"pgsqlms/metadata"
@@ -167,7 +167,7 @@ func CommitsWait(s query.Status) error {
 
 // addWaitForStreaming appends the step that waits until this node's instance streams from the primary.
 func (p *joinPlanner) addWaitForStreaming() {
-	var seen rejoin.Replay
+	var seen newdata.Replay
 	until := func(ctx context.Context) (missing, fatal error) {
 		isOpen := false
 		if missing, fatal = p.notStarted(ctx); missing == nil {

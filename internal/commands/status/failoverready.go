@@ -3,8 +3,8 @@ package status
 import (
 	"slices"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/forecast"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/forecast"
 	"pgsqlms/internal/pg/query"
 )
 

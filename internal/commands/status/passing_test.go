@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/diagnosis"
 )
 
 func TestOnlyTroubleThatEndsByItselfIsPassing(t *testing.T) {

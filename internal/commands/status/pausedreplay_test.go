@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/commandtest"
+	"pgsqlms/internal/commands/shared/commandtest"
 )
 
 // Resuming a replay that PostgreSQL paused for a setting shuts the standby down, so that is not advised.

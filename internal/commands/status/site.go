@@ -1,7 +1,7 @@
 package status
 
 import (
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/text/console"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/seniority"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/seniority"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
 )

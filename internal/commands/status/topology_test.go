@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/commands/commandtest"
+	"pgsqlms/internal/commands/shared/commandtest"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/text/console"
 )

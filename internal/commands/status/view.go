@@ -3,8 +3,8 @@ package status
 import (
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/pg/wal"
 )
 

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pgbouncer"
@@ -253,10 +253,10 @@ func slotsLostSincePrompt(now, agreed diagnosis.LostSlots) string {
 }
 
 // PausedPools names the pools that WithPools has chosen; it is empty if there are none.
-func (p *Plan) PausedPools() string { return pause.Names(p.pools) }
+func (p *Plan) PausedPools() string { return poolpause.Names(p.pools) }
 
 // WithPools checks the pools, and adds their findings and steps to the plan.
-func (p *Plan) WithPools(ctx context.Context, pools pause.Choice, found survey.Survey) {
+func (p *Plan) WithPools(ctx context.Context, pools poolpause.Choice, found survey.Survey) {
 	if p.Done {
 		return
 	}
@@ -266,8 +266,8 @@ func (p *Plan) WithPools(ctx context.Context, pools pause.Choice, found survey.S
 	}
 	hold := fmt.Sprintf(
 		"%s: the clients wait once their transactions are done; if that takes more than %s, nothing else is done",
-		pause.Names(p.pools), console.Duration(pause.TransactionWait))
+		poolpause.Names(p.pools), console.Duration(poolpause.TransactionWait))
 	resume := fmt.Sprintf("the clients go on as soon as %s accepts writes, or after %s, also if this command is killed",
-		p.Target, console.Duration(pause.Limit))
+		p.Target, console.Duration(poolpause.Limit))
 	p.Steps = append(append([]string{hold}, p.Steps...), resume)
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/commandtest"
-	"pgsqlms/internal/commands/pause"
+	"pgsqlms/internal/commands/shared/commandtest"
+	"pgsqlms/internal/commands/shared/poolpause"
 	"pgsqlms/internal/crm"
 )
 
@@ -21,7 +21,7 @@ func planWithPools(t *testing.T, followers []string, args ...string) Plan {
 	f.CIB, err = crm.ParseCIB(strings.ReplaceAll(string(text), "10.77.0.100", "127.0.0.1"))
 	require.NoError(t, err)
 	f.CIB.Properties[crm.PoolsProperty(f.Resource.Name)] = `["host=127.0.0.1 port=1 user=admin"]`
-	var pools pause.Choice
+	var pools poolpause.Choice
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	pools.Flags(flags, "")
 	require.NoError(t, flags.Parse(args))
@@ -52,5 +52,5 @@ func TestAFlagReplacesTheStoredPools(t *testing.T) {
 	require.Empty(t, none.pools)
 
 	given := planWithPools(t, nil, "--pool", "host=127.0.0.1 port=2 user=admin")
-	require.Equal(t, "PgBouncer at 127.0.0.1:2", pause.Names(given.pools))
+	require.Equal(t, "PgBouncer at 127.0.0.1:2", poolpause.Names(given.pools))
 }

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/sys/runner"
@@ -27,7 +27,7 @@ type mover struct {
 	marked   time.Time // when the target's attribute was last set
 	progress progress
 	gap      *Gap
-	keeper   *pause.Process // nil for none
+	keeper   *poolpause.Process // nil for none
 
 	followerWait time.Duration
 	settleWait   time.Duration
@@ -83,8 +83,8 @@ func (m *mover) run(ctx context.Context, name string) error {
 		err = m.override(ctx, overrides, until)
 	}
 	if err == nil {
-		task := pause.Task{From: m.v.From, Target: m.v.Target, Followers: m.v.Followers}
-		m.keeper, m.v.Pools, err = pause.Start(ctx, &m.Runner, m.found, m.v.pools, task)
+		task := poolpause.Task{From: m.v.From, Target: m.v.Target, Followers: m.v.Followers}
+		m.keeper, m.v.Pools, err = poolpause.Start(ctx, &m.Runner, m.found, m.v.pools, task)
 	}
 	if err == nil {
 		m.move(ctx)
@@ -340,7 +340,7 @@ func (m *mover) recordPrimary(ctx context.Context) (known bool) {
 // finish prints the outcome. A constraint or a paused pool that is left behind makes the exit code ExitWrong.
 func (m *mover) finish() (cli.ExitCode, error) {
 	code, err := procedure.End(m.Call, &m.v, m.v.Outcome)
-	if code == cli.ExitWell && (!m.v.Cleared || pause.NotResumed(m.v.Pools) != nil) {
+	if code == cli.ExitWell && (!m.v.Cleared || poolpause.NotResumed(m.v.Pools) != nil) {
 		code = cli.ExitWrong
 	}
 	return code, err

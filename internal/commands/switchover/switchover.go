@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/sys/maybe"
 )
@@ -32,7 +32,7 @@ func Command() cli.Command {
 			"pgsqlms switchover --pool 'host=pool1 user=admin'   # the clients of PgBouncer there wait\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var a procedure.Consent
-			var pools pause.Choice
+			var pools poolpause.Choice
 			a.Flags(f, "check, say what would be done, and do nothing")
 			a.LossFlag(f, "give up the rows of unlogged tables, and the logical slots that the target lacks")
 			pools.Flags(f, "the switchover")
@@ -43,7 +43,7 @@ func Command() cli.Command {
 	}
 }
 
-func switchover(ctx context.Context, c *cli.Call, a procedure.Consent, pools pause.Choice) (cli.ExitCode, error) {
+func switchover(ctx context.Context, c *cli.Call, a procedure.Consent, pools poolpause.Choice) (cli.ExitCode, error) {
 	if len(c.Operands) > 1 {
 		return cli.ExitUsage, cli.Usagef("takes one node at most, found %q", c.Operands[1])
 	}
@@ -120,7 +120,8 @@ func (p *switchoverProcedure) Execute(ctx context.Context) (cli.ExitCode, error)
 
 // SurveyAndPlan surveys the cluster and plans a switchover. An empty target means the best standby.
 func SurveyAndPlan(
-	ctx context.Context, c *cli.Call, s survey.Surveyor, target string, pools pause.Choice, idle *procedure.IdleWait,
+	ctx context.Context, c *cli.Call, s survey.Surveyor, target string, pools poolpause.Choice,
+	idle *procedure.IdleWait,
 ) (survey.Survey, Plan, error) {
 	found, plan, err := planWhenIdle(ctx, s, target, c.Now, idle)
 	if err != nil {

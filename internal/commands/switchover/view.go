@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/cli"
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/pause"
-	"pgsqlms/internal/commands/procedure"
+	"pgsqlms/internal/commands/shared/cli"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/poolpause"
+	"pgsqlms/internal/commands/shared/procedure"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
 )
@@ -33,7 +33,7 @@ type View struct {
 	// not known
 	CommitGapSeconds *float64 `json:"without_commits_seconds"`
 	// the PgBouncers that were paused during the switchover
-	Pools []pause.Pool `json:"pools,omitempty"`
+	Pools []poolpause.Pool `json:"pools,omitempty"`
 	// the command has removed its own constraint; false if it made none
 	Cleared    bool   `json:"constraint_removed"`
 	ClearError string `json:"constraint_error,omitempty"`
@@ -154,7 +154,7 @@ func (v View) EndText(s console.Style) string {
 			console.OrUnknown(v.Primary, true))
 	}
 	GapText(e, v.CommitGapSeconds, v.GapSeconds, v.GapSource)
-	pause.PoolsText(e, v.Pools)
+	poolpause.PoolsText(e, v.Pools)
 	if v.ClearError != "" && !v.Cleared {
 		e.Line("the constraint could not be removed: %s", v.ClearError)
 		e.ToDo(v.ClearByHand())

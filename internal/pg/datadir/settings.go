@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"pgsqlms/internal/pg/serverlog"
-	"pgsqlms/internal/pg/shellwords"
 	"pgsqlms/internal/sys/runner"
+	"pgsqlms/internal/text/shellwords"
 )
 
 // RecoveryTargets are the settings that end a recovery before the end of the WAL.

@@ -14,11 +14,11 @@ import (
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/pg/shellwords"
 	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/secret"
 	"pgsqlms/internal/text/shell"
+	"pgsqlms/internal/text/shellwords"
 )
 
 // This file has the rules and trials for the changes that a node takes over from the primary; see package follow.

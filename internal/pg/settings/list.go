@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/pg/shellwords"
 	"pgsqlms/internal/text/shell"
+	"pgsqlms/internal/text/shellwords"
 )
 
 // List maps the names of settings, in lower case, to their values.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/pages"
 	"pgsqlms/test/scenario"

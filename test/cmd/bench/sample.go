@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/writer"
+	"pgsqlms/internal/commands/shared/writer"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )

@@ -10,7 +10,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/test/sim/machine"
@@ -76,17 +76,17 @@ func (c *Cluster) NeedsClone(m, from *machine.Node) bool {
 	return c.LacksWAL(m, from)
 }
 
-// State returns what rejoin.DataDir.State finds. Rights and disk space are always in order.
-func (r *Rejoin) State(ctx context.Context) (rejoin.DataDirState, error) {
+// State returns what newdata.DataDir.State finds. Rights and disk space are always in order.
+func (r *Rejoin) State(ctx context.Context) (newdata.DataDirState, error) {
 	const size, free = 1 << 30, 1 << 40
 	if err := r.caller.Call(ctx, machine.DataIO, "DataDirState", ""); err != nil {
-		return rejoin.DataDirState{}, err
+		return newdata.DataDirState{}, err
 	}
 	d := r.data
-	s := rejoin.DataDirState{
+	s := newdata.DataDirState{
 		DataDir: "/data", Writable: true, Free: free,
 		Work: workDir, Exists: true, Size: size, Sized: true, FreeInside: free,
-		Labeled: d.backupLabel, Unfinished: d.rejoining, Changed: d.changed, Filled: d.filled, Files: rejoin.Files{
+		Labeled: d.backupLabel, Unfinished: d.rejoining, Changed: d.changed, Filled: d.filled, Files: newdata.Files{
 			Complete: true, Bytes: size,
 		},
 	}
@@ -179,7 +179,7 @@ func (r *Rejoin) longStep(ctx context.Context, name string) error {
 	return r.caller.Sleep(ctx, r.node.random.Between(100*time.Millisecond, 1500*time.Millisecond))
 }
 
-func (r *Rejoin) Begin(ctx context.Context, _ rejoin.WALSelection, _ rejoin.Tablespaces) error {
+func (r *Rejoin) Begin(ctx context.Context, _ newdata.WALSelection, _ newdata.Tablespaces) error {
 	err := r.step(ctx, "BeginRejoin")
 	if err == nil {
 		if r.data.rejoining = true; !r.data.changed {
@@ -212,7 +212,7 @@ func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 }
 
 func (r *Rejoin) KeepSafetyCopy(
-	ctx context.Context, _ time.Time, fork wal.Position, _ rejoin.WALSelection, _ func(uint64),
+	ctx context.Context, _ time.Time, fork wal.Position, _ newdata.WALSelection, _ func(uint64),
 ) error {
 	if err := r.longStep(ctx, "KeepWayBack"); err != nil {
 		return err
@@ -249,23 +249,23 @@ func (r *Rejoin) tryRewind(ctx context.Context, c pg.Conninfo) (*server, error) 
 	}
 	s, err := r.dialSource(ctx, "pg_rewind connects", c)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", rejoin.ErrConnectionLost, err)
+		return nil, fmt.Errorf("%w: %w", newdata.ErrConnectionLost, err)
 	}
-	fails := func(why string) (*server, error) { return nil, rejoin.Failed("pg_rewind", 1, why) }
+	fails := func(why string) (*server, error) { return nil, newdata.Failed("pg_rewind", 1, why) }
 	switch d := r.data; {
 	case s.inRecovery():
-		return nil, fmt.Errorf("%w: the source is a standby", rejoin.ErrConnectionLost)
+		return nil, fmt.Errorf("%w: the source is a standby", newdata.ErrConnectionLost)
 	case d.state != datadir.StateShutDown && d.state != datadir.StateShutDownRecovery:
 		return fails("target server must be shut down cleanly")
 	case d.checkpoint.timeline == s.data.checkpoint.timeline:
-		return nil, rejoin.ErrRewindNotNeeded
+		return nil, newdata.ErrRewindNotNeeded
 	case d.minRecovery.Timeline > d.checkpoint.timeline, d.commonCheckpoint(s.data).begin < d.wal.oldest:
 		return fails("could not find previous WAL record")
 	}
 	return s, nil
 }
 
-func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, _ time.Duration, _ rejoin.Progress) error {
+func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, _ time.Duration, _ newdata.Progress) error {
 	s, err := r.tryRewind(ctx, c)
 	if err != nil {
 		return err
@@ -273,13 +273,13 @@ func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, _ time.Duration, _ r
 	return r.fetch(ctx, "pg_rewind", s, r.node.rewindTo)
 }
 
-func (r *Rejoin) Clone(ctx context.Context, c rejoin.Clone, _ rejoin.Tablespaces) error {
+func (r *Rejoin) Clone(ctx context.Context, c newdata.Clone, _ newdata.Tablespaces) error {
 	if err := r.step(ctx, "pg_basebackup"); err != nil {
 		return err
 	}
 	s, err := r.dialSource(ctx, "pg_basebackup connects", c.From)
 	if err != nil {
-		return fmt.Errorf("%w: %w", rejoin.ErrConnectionLost, err)
+		return fmt.Errorf("%w: %w", newdata.ErrConnectionLost, err)
 	}
 	s.checkpoint()
 	return r.fetch(ctx, "pg_basebackup", s, func(source *dataDir) {
@@ -300,7 +300,7 @@ func (r *Rejoin) fetch(ctx context.Context, program string, s *server, fill func
 		switch {
 		case !s.node.Running() || !r.node.World.Data.Reaches(r.node.Node, s.node.Node):
 		case s.ended || s.closing:
-			return fmt.Errorf("%s: %w", program, rejoin.ErrConnectionLost)
+			return fmt.Errorf("%s: %w", program, newdata.ErrConnectionLost)
 		default:
 			done++
 		}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/sys/runner"

@@ -1,6 +1,6 @@
 package assess
 
-import "pgsqlms/internal/commands/diagnosis"
+import "pgsqlms/internal/commands/shared/diagnosis"
 
 // Assessment says how a node's data would be repaired, and whether the checks allow it.
 type Assessment struct {

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
@@ -153,7 +153,7 @@ func (j *checker) source() {
 	if j.FromErr == nil {
 		found = fmt.Sprintf("%s accepts replication from this node", j.Source)
 	}
-	if errors.Is(j.FromErr, rejoin.ErrConfigurationGone) {
+	if errors.Is(j.FromErr, newdata.ErrConfigurationGone) {
 		dir := j.DataDirState.DataDir
 		j.Fail("configuration-gone", "configuration", "", found,
 			"postgresql.conf with primary_conninfo, which says how to reach "+j.Source,

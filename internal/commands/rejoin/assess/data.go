@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/history"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/rolechanges"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/store/journal"
 	"pgsqlms/internal/text/console"
@@ -49,8 +49,8 @@ type Rejoin struct {
 	ExtraDisk uint64   `json:"extra_disk_bytes,omitempty"`  // an estimate
 	Cost      []string `json:"-"`                           // both in words, and a cheaper way
 
-	InPlace  bool                `json:"-"` // the data directory is repaired where it is, and not moved
-	SavedWAL rejoin.WALSelection `json:"-"` // what is kept of the old data then
+	InPlace  bool                 `json:"-"` // the data directory is repaired where it is, and not moved
+	SavedWAL newdata.WALSelection `json:"-"` // what is kept of the old data then
 
 	// this node's data will be unusable during the repair, and no other standby is known to hold its commits, only the
 	// primary
@@ -65,18 +65,18 @@ type Rejoin struct {
 	Curable      bool   `json:"-"` // WhyClone lies with the primary, and may end
 
 	// why the loss may include acknowledged commits
-	Risk history.Risk `json:"commits_at_risk,omitempty"`
+	Risk rolechanges.Risk `json:"commits_at_risk,omitempty"`
 	// the lost WAL is not proved to be free of acknowledged commits, as with asynchronous replication
 	Unproved bool `json:"-"`
 	// nodes that do not stream: if they have diverged too, most nodes have
 	Unseen []string `json:"-"`
 
-	FromBackup    rejoin.Backup `json:"-"` // the source that Backup restores from
-	DeltaRestore  bool          `json:"-"` // a delta restore: the old data become the new ones
-	NoRoom        bool          `json:"-"` // old and new data do not fit side by side
-	NoClone       string        `json:"-"` // why a failed rewind cannot fall back on a new copy; empty if it can
-	LostSlotsText []string      `json:"-"` // the messages about the lost slots
-	BySize        bool          `json:"-"` // the plan depends on the size of the primary
+	FromBackup    newdata.Backup `json:"-"` // the source that Backup restores from
+	DeltaRestore  bool           `json:"-"` // a delta restore: the old data become the new ones
+	NoRoom        bool           `json:"-"` // old and new data do not fit side by side
+	NoClone       string         `json:"-"` // why a failed rewind cannot fall back on a new copy; empty if it can
+	LostSlotsText []string       `json:"-"` // the messages about the lost slots
+	BySize        bool           `json:"-"` // the plan depends on the size of the primary
 	// the primary confirmed that the data have diverged, or lack WAL that it has removed
 	Proved bool `json:"-"`
 	// the diverged WAL was only received, and pg_rewind sees it only after a recovery

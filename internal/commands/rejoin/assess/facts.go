@@ -8,11 +8,11 @@ import (
 	"net"
 	"time"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/store/journal"
@@ -37,7 +37,7 @@ type Facts struct {
 	Alone       journal.Alone // from this node's own synchronous_standby_names
 	ToolsErr    error
 
-	DataDirState    rejoin.DataDirState
+	DataDirState    newdata.DataDirState
 	DataDirStateErr error
 	Disk            datadir.RejoinControl // this node's pg_control, whether or not it runs
 	DiskErr         error
@@ -55,7 +55,7 @@ type Facts struct {
 
 	UpstreamWAL maybe.Result[uint64] // bytes in its pg_wal
 
-	SourceFiles maybe.Result[[]rejoin.Obstacle] // see TrySource; asked only if nothing else prevents the rejoin
+	SourceFiles maybe.Result[[]newdata.Obstacle] // see TrySource; asked only if nothing else prevents the rejoin
 	// why the primary would give pg_basebackup no connections; nil if not asked
 	BackupErr error
 
@@ -132,7 +132,7 @@ func (f *Facts) lookAtData(ctx context.Context, i survey.Instance) {
 	f.Programs, f.ProgramsErr = survey.QueryFor(ctx, dataWait, i, (*pg.Instance).ProgramVersion)
 	f.Disk, f.DiskErr = survey.QueryFor(ctx, dataWait, i, (*pg.Instance).RejoinControl)
 	f.Data, f.DataErr = survey.Look(ctx, i, (*pg.Instance).RejoinVersion)
-	_, f.ToolsErr = survey.Look(ctx, i, func(of *pg.Instance) (any, error) { return nil, rejoin.Of(of).HasTools() })
+	_, f.ToolsErr = survey.Look(ctx, i, func(of *pg.Instance) (any, error) { return nil, newdata.Of(of).HasTools() })
 	bounded, cancel := runner.WithTimeout(ctx, dataWait)
 	defer cancel()
 	const restore, slot = "restore_command", "primary_slot_name"

@@ -3,11 +3,11 @@ package assess
 import (
 	"context"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
 )
@@ -87,20 +87,20 @@ func (q Queries) RunBackupTrial(ctx context.Context, t remote.BackupTrial, c pg.
 	return err
 }
 
-func (q Queries) DataDirState(ctx context.Context) (rejoin.DataDirState, error) {
-	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (rejoin.DataDirState, error) {
-		return rejoin.Of(of).State(ctx)
+func (q Queries) DataDirState(ctx context.Context) (newdata.DataDirState, error) {
+	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (newdata.DataDirState, error) {
+		return newdata.Of(of).State(ctx)
 	})
 }
 
 func (q Queries) RejoinConninfo(ctx context.Context) (pg.Conninfo, error) {
 	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (pg.Conninfo, error) {
-		return rejoin.Of(of).Conninfo(ctx)
+		return newdata.Of(of).Conninfo(ctx)
 	})
 }
 
 func (q Queries) RejoinSettings(ctx context.Context, names ...string) (map[string]string, error) {
 	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (map[string]string, error) {
-		return rejoin.Of(of).Settings(ctx, names...)
+		return newdata.Of(of).Settings(ctx, names...)
 	})
 }

@@ -5,20 +5,20 @@ import (
 	"maps"
 	"slices"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/maybe"
 )
 
 // TrySource has the primary open its files, if the role has pg_rewind's rights. Otherwise they are not asked for.
-func TrySource(ctx context.Context, s survey.Surveyor, f *Facts) maybe.Result[[]rejoin.Obstacle] {
+func TrySource(ctx context.Context, s survey.Surveyor, f *Facts) maybe.Result[[]newdata.Obstacle] {
 	if !f.MayTrySource() {
-		return maybe.Failed[[]rejoin.Obstacle](survey.ErrNotAsked)
+		return maybe.Failed[[]newdata.Obstacle](survey.ErrNotAsked)
 	}
-	return maybe.Of(survey.Ask(ctx, f.Instance, func(of *pg.Instance) ([]rejoin.Obstacle, error) {
+	return maybe.Of(survey.Ask(ctx, f.Instance, func(of *pg.Instance) ([]newdata.Obstacle, error) {
 		return s.Trial.Run(ctx, of, f.From)
 	}))
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/sys/runner"

@@ -3,8 +3,8 @@ package assess
 import (
 	"slices"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
@@ -35,7 +35,7 @@ func (j *checker) sourceFiles(user string) {
 		j.Fail("source-files-untried", FilesCheck, "", "the files of "+j.Source+" could not be tried: "+
 			console.FirstLine(err), "an answer before the first change", "try again")
 	}
-	if all = rejoin.AgainstClone(all); len(all) > 0 {
+	if all = newdata.AgainstClone(all); len(all) > 0 {
 		j.Fail("source-files-unreadable", FilesCheck, "", diagnosis.SourceObstaclesText(all, j.Source, user),
 			"files that PostgreSQL can read: pg_rewind and pg_basebackup would fail halfway",
 			diagnosis.SourceObstacleToDo(all[0], j.Source, user))
@@ -49,16 +49,16 @@ func (j *checker) sourceFiles(user string) {
 
 // isHarmless reports whether the planned repair gets past an obstacle in this node's data directory. ownFiles checks
 // that the node's own files can be read; pg_rewind never sees those that it could not write over.
-func (j *checker) isHarmless(o rejoin.Obstacle) bool {
+func (j *checker) isHarmless(o newdata.Obstacle) bool {
 	switch {
 	case o.IsLostAndFound():
 		return true // see roomInPlace
-	case o.Kind == rejoin.Stuck:
+	case o.Kind == newdata.Stuck:
 		return !j.NoCopy && !j.DropFirst
 	case !o.IsData():
 		return true
 	}
-	return j.Way != ByRewind && (!j.SafetyCopy || o.Kind != rejoin.Unreadable)
+	return j.Way != ByRewind && (!j.SafetyCopy || o.Kind != newdata.Unreadable)
 }
 
 func UnreadableText(user, path string) string {

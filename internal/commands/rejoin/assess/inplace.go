@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/sys/maybe"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
@@ -74,7 +74,7 @@ func (j *checker) volumesInPlace() {
 	for _, point := range d.LostMounts {
 		j.Fail(code, check, "", "nothing is mounted at "+point+", as it was when the rejoin began", expected,
 			"mount "+shell.Word(point)+"; or, if the volume no longer exists: "+
-				shell.As(j.Instance.User.Name, "rm", d.Work+"/"+rejoin.VolumesFile))
+				shell.As(j.Instance.User.Name, "rm", d.Work+"/"+newdata.VolumesFile))
 	}
 	switch {
 	case len(d.VacantMount) > 0:
@@ -86,7 +86,7 @@ func (j *checker) volumesInPlace() {
 }
 
 // InPlaceObstacle returns why nothing can be repaired in place, and the remedy; "" if it can.
-func InPlaceObstacle(d rejoin.Layout) (why, todo string) {
+func InPlaceObstacle(d newdata.Layout) (why, todo string) {
 	if parent := ParentOf(d.DataDir); d.Closed {
 		return parent + " belongs to another user or group, and the work directory cannot be made there",
 			"move the data below a directory of PostgreSQL's user, or below one that only root can write to"
@@ -146,9 +146,9 @@ func (j *checker) selectWAL() {
 	switch {
 	case j.options.Discard || j.DataDirState.Changed:
 	case j.diverged != nil:
-		j.SavedWAL = rejoin.WALSelection{Diverged: true, From: j.diverged.Left.LSN}
+		j.SavedWAL = newdata.WALSelection{Diverged: true, From: j.diverged.Left.LSN}
 	case j.Damaged() || !j.streaming && j.notCompared() != "":
-		j.SavedWAL = rejoin.WALSelection{Diverged: true}
+		j.SavedWAL = newdata.WALSelection{Diverged: true}
 	}
 }
 
@@ -199,7 +199,7 @@ func (j *checker) estimate() {
 	if why, _ := InPlaceObstacle(d.Layout); j.NoCopy || j.Way != ByRewind || why != "" {
 		return
 	}
-	saved := rejoin.WALSelection{Diverged: true, From: j.diverged.Left.LSN}.Bytes(d.WAL)
+	saved := newdata.WALSelection{Diverged: true, From: j.diverged.Left.LSN}.Bytes(d.WAL)
 	if j.Bytes > muchCheaper+saved && j.Bytes > 10*saved {
 		j.Cost = append(j.Cost, j.inPlaceCommand()+" needs no copy: it keeps only this node's WAL since the fork, "+
 			console.Bytes(saved))
@@ -208,7 +208,7 @@ func (j *checker) estimate() {
 
 // estimateFetchedWAL adds the primary's WAL files to the cost of a rewind.
 func (j *checker) estimateFetchedWAL() {
-	own := rejoin.WALSelection{Diverged: true}.Bytes(j.DataDirState.WAL)
+	own := newdata.WALSelection{Diverged: true}.Bytes(j.DataDirState.WAL)
 	switch theirs, err := j.UpstreamWAL.Get(); {
 	case maybe.Failure(err) != nil:
 		j.Warn("room-unknown", "space", "", "the size of pg_wal on "+j.Source+" is not known: "+console.FirstLine(err),

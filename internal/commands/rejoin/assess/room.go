@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"strings"
 
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/text/console"
 	"pgsqlms/internal/text/shell"
 )
@@ -15,11 +15,11 @@ import (
 // tools refuses a connection that cannot be passed to pg_rewind or pg_basebackup, and a backup that cannot be found.
 func (j *checker) tools() {
 	if j.options.Backup {
-		found, err := rejoin.BackupOf(j.Restore)
+		found, err := newdata.BackupOf(j.Restore)
 		j.FromBackup, j.Backup = found, found.Tool
 		j.must("backup-unknown", "backup", err == nil, "restore_command: "+
-			cmp.Or(console.FirstLine(err), "of "+j.Backup), rejoin.BackupCommands,
-			rejoin.NoBackupToDo)
+			cmp.Or(console.FirstLine(err), "of "+j.Backup), newdata.BackupCommands,
+			newdata.NoBackupToDo)
 	}
 	if err := j.From.Withheld(); err != nil {
 		j.Fail("connection-withheld", "connection", "", console.FirstLine(err), "a primary_conninfo without it",
@@ -102,7 +102,7 @@ func (j *checker) directoryKnown() bool {
 	var unreadable *fs.PathError
 	err := j.DataDirStateErr
 	return j.DataDirState.DataDir != "" &&
-		(err == nil || errors.As(err, &unreadable) && !errors.Is(err, rejoin.ErrMountsUnknown))
+		(err == nil || errors.As(err, &unreadable) && !errors.Is(err, newdata.ErrMountsUnknown))
 }
 
 // ownFiles refuses this node's own files that the system user could not copy, or not remove.
@@ -171,7 +171,7 @@ func (j *checker) cloneObstacle() string {
 }
 
 // DataOutside describes the part of the data that is outside the data directory, or returns "".
-func DataOutside(d rejoin.Elsewhere) string {
+func DataOutside(d newdata.Elsewhere) string {
 	switch {
 	case d.WALLink != "":
 		return "pg_wal is a link to " + d.WALLink

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/survey"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/text/console"
 )
 
@@ -131,7 +131,7 @@ func (j *checker) ownSlots() {
 	if j.Way != ByRewind && j.Way != ByClone {
 		return
 	}
-	kinds := map[rejoin.SlotKind][]string{}
+	kinds := map[newdata.SlotKind][]string{}
 	for _, slot := range j.DataDirState.Slots {
 		if j.IsManagedSlot(slot.Name) || j.IsPermanentSlot(slot.Name) {
 			continue
@@ -140,15 +140,15 @@ func (j *checker) ownSlots() {
 		kinds[slot.Kind] = append(kinds[slot.Kind], slot.Name)
 	}
 	for _, one := range []struct {
-		kind       rejoin.SlotKind
+		kind       newdata.SlotKind
 		what, anew string
 	}{
-		{rejoin.SlotPhysical, "physical replication slots", "re-create them, once this node streams, with " +
-			diagnosis.MakeSlots(j.Resource, j.Node, diagnosis.KeepFromNow, kinds[rejoin.SlotPhysical]...)},
-		{rejoin.SlotLogical, "logical replication slots",
+		{newdata.SlotPhysical, "physical replication slots", "re-create them, once this node streams, with " +
+			diagnosis.MakeSlots(j.Resource, j.Node, diagnosis.KeepFromNow, kinds[newdata.SlotPhysical]...)},
+		{newdata.SlotLogical, "logical replication slots",
 			"a slot that is synced from the primary comes back automatically; any other must be re-created by its " +
 				"consumer"},
-		{rejoin.SlotUnknown, "other replication slots",
+		{newdata.SlotUnknown, "other replication slots",
 			"their kind cannot be read; each must be re-created by its consumer"},
 	} {
 		if names := kinds[one.kind]; len(names) > 0 {

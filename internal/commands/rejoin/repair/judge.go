@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
-	"pgsqlms/internal/commands/history"
 	"pgsqlms/internal/commands/rejoin/assess"
-	"pgsqlms/internal/commands/survey"
+	"pgsqlms/internal/commands/shared/diagnosis"
+	"pgsqlms/internal/commands/shared/rolechanges"
+	"pgsqlms/internal/commands/shared/survey"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/wal"
 	"pgsqlms/internal/store/journal"
@@ -84,7 +84,7 @@ func isPrimary(f Situation) bool { return f.Source != "" && f.Source == f.Node }
 
 // keepsFailingBack reports whether a start of this node would take the role from a healthy primary, only to fail again.
 func keepsFailingBack(f Situation) bool {
-	sources := history.Sources{CIB: f.CIB, Resource: f.Resource}
+	sources := rolechanges.Sources{CIB: f.CIB, Resource: f.Resource}
 	return f.Source != "" && f.Stopped() && !f.DataDirState.Unfinished && sources.KeepsFailingBack(f.Node)
 }
 

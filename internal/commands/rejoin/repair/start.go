@@ -1,6 +1,6 @@
 package repair
 
-import "pgsqlms/internal/commands/survey"
+import "pgsqlms/internal/commands/shared/survey"
 
 // NeedsStart reports whether only its failures keep this node's instance stopped, although a start may succeed now.
 // That is so if the primary has what the data need, or if there is no primary: the election may wait for this node's

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup"
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/store/journal"

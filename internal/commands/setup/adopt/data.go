@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup"
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"

@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/commands/setup/plan"
 	"pgsqlms/internal/commands/setup/setuptest"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/sys/systemd"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/local"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/newdata"
 	"pgsqlms/internal/sys/names"
 	"pgsqlms/internal/sys/runner"
 	"pgsqlms/internal/text/console"
@@ -52,7 +52,7 @@ type Step struct {
 	Remedy string // what to do if the step fails; may be empty
 
 	// Do carries the step out, within Timeout unless that is zero. It may be nil.
-	Do func(context.Context, rejoin.Progress) error
+	Do func(context.Context, newdata.Progress) error
 
 	// Until is then checked until nothing is missing, within Timeout. It may be nil. If it returns Headway as fatal,
 	// Timeout begins again.
@@ -127,8 +127,8 @@ func (b *Builder) Add(text, byHand string, do func(context.Context) error) {
 	b.Steps = append(b.Steps, Step{Text: text, ByHand: byHand, Do: WithoutProgress(do), Timeout: StepWait})
 }
 
-func WithoutProgress(do func(context.Context) error) func(context.Context, rejoin.Progress) error {
-	return func(ctx context.Context, _ rejoin.Progress) error { return do(ctx) }
+func WithoutProgress(do func(context.Context) error) func(context.Context, newdata.Progress) error {
+	return func(ctx context.Context, _ newdata.Progress) error { return do(ctx) }
 }
 
 // AddProgram appends a step that runs a program: as user, or as root if that is nil.

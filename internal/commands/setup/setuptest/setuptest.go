@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/commands/diagnosis"
 	"pgsqlms/internal/commands/setup/local"
 	"pgsqlms/internal/commands/setup/plan"
+	"pgsqlms/internal/commands/shared/diagnosis"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/sys/runner"
 )
