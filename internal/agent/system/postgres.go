@@ -118,7 +118,7 @@ type DataDirectory interface {
 	WALPositionOnDisk(ctx context.Context) (datadir.WALPosition, error)
 	WithCopiedWAL(ctx context.Context, c datadir.ControlData, whole wal.Position) (end wal.Position, unreplayed bool)
 	UnfinishedRejoin() (found string, err error)
-	HasSafetyCopy() bool // see rejoin.DataDir.HasSafetyCopy
+	HasSafetyCopy() bool // see newdata.DataDir.HasSafetyCopy
 	CheckWritable() error
 	FileType(path string) (fs.FileMode, error)
 	IsDataDir(path string) (bool, error)

@@ -34,6 +34,8 @@ type siteChanger struct {
 	o     siteOptions
 	found survey.Survey // of the plan
 	v     View
+
+	isAgreed bool // the plan has been confirmed
 }
 
 func (r *siteChanger) surveyAndPlan(
@@ -73,13 +75,14 @@ func (r *siteChanger) surveyAndPlan(
 
 func (r *siteChanger) Plan(ctx context.Context) (procedure.Outcome, error) {
 	idle := &procedure.IdleWait{Cluster: r.s.Cluster, Say: r.Call.Say}
-	if r.o.DryRun {
+	isAtOnce := r.o.DryRun || r.isAgreed // an obstacle that has come up since the question needs a new question
+	if isAtOnce {
 		idle = nil
 	}
 	var found survey.Survey
 	var plan sitePlan
 	var err error
-	r.AwaitPassing(ctx, r.o.DryRun, func() string {
+	r.AwaitPassing(ctx, isAtOnce, func() string {
 		found, plan, err = r.surveyAndPlan(ctx, idle)
 		return plan.passing
 	})
@@ -91,7 +94,7 @@ func (r *siteChanger) Plan(ctx context.Context) (procedure.Outcome, error) {
 		return procedure.Proceed, err
 	}
 	o := procedure.OutcomeOfPlan(plan.Refused, plan.Done)
-	if o == procedure.OutcomeNothing {
+	if o == procedure.OutcomeNothing && !r.isAgreed {
 		r.v.note(diagnosis.Of(found))
 	}
 	return o, nil
@@ -109,6 +112,7 @@ func (r *siteChanger) Refuse(check diagnosis.Finding, reason string) {
 
 func (r *siteChanger) Agree() procedure.Difference {
 	agreed := r.v.sitePlan
+	r.isAgreed = true
 	return func(now procedure.Outcome) string {
 		if now == procedure.OutcomeRefused {
 			return ""
