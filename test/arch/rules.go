@@ -227,6 +227,7 @@ var mayImport = map[string][]string{
 	"internal/text/secret":   nil,
 	"internal/text/shell":    nil,
 	"internal/sys/maybe":     nil,
+	"internal/pg/required":   nil,
 	"internal/text/spelling": nil,
 	"metadata":               nil,
 
@@ -239,7 +240,7 @@ var mayImport = map[string][]string{
 // host names.
 var forAll = []string{
 	"internal/sys/maybe", "internal/sys/names", "internal/text/excerpt", "internal/text/secret", "internal/text/shell",
-	"internal/text/spelling",
+	"internal/text/spelling", "internal/pg/required",
 }
 
 // onlyIn names the imports that have one home among the packages of the agent, or none (their home is the tests).

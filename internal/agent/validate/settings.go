@@ -4,11 +4,19 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/required"
 )
+
+// wrongSetting has the reason for each setting that replication requires.
+var wrongSetting = map[string]ocf.Reason{
+	"wal_level": reason.WALLevel, "hot_standby": reason.HotStandby,
+	"recovery_target_timeline": reason.RecoveryTargetTimeline,
+}
 
 // CheckSettings checks the settings that a standby needs to follow any promotion. They are read as the server will read
 // them, with start_opts.
@@ -20,9 +28,8 @@ func (v *Validator) CheckSettings(ctx context.Context) error {
 }
 
 func (v *Validator) checkSettings(ctx context.Context) error {
-	names := append([]string{
-		"data_directory", "primary_conninfo", "recovery_target_timeline", "hot_standby", "wal_level", "max_wal_senders",
-	}, datadir.RecoveryTargets...)
+	names := slices.Concat([]string{"data_directory", "primary_conninfo", "max_wal_senders"},
+		required.Names(required.For(required.ForReplication)), datadir.RecoveryTargets)
 	settings, err := v.DB.Settings(ctx, names...)
 	if err != nil {
 		return reason.Settings.Because(err, v.Conf.PGData)
@@ -34,19 +41,15 @@ func (v *Validator) checkSettingValues(ctx context.Context, settings map[string]
 	if err := v.checkDataDirectory(settings["data_directory"]); err != nil {
 		return err
 	}
-	if value := settings["recovery_target_timeline"]; value != "latest" {
-		return v.withOverride("recovery_target_timeline", reason.RecoveryTargetTimeline.With(value))
-	}
 	for _, name := range datadir.RecoveryTargets {
 		if value := settings[name]; value != "" {
 			return v.withOverride(name, reason.RecoveryTarget.With(name, value))
 		}
 	}
-	if value := settings["hot_standby"]; value != "on" {
-		return v.withOverride("hot_standby", reason.HotStandby.With(value))
-	}
-	if value := settings["wal_level"]; value != "replica" && value != "logical" {
-		return v.withOverride("wal_level", reason.WALLevel.With(value))
+	for _, s := range slices.Backward(required.For(required.ForReplication)) {
+		if value := settings[s.Name]; !s.Accepts(value) {
+			return v.withOverride(s.Name, wrongSetting[s.Name].With(value))
+		}
 	}
 	if settings["max_wal_senders"] == "0" {
 		return v.withOverride("max_wal_senders", reason.NoWALSenders.With())

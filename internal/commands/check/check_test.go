@@ -841,6 +841,6 @@ func TestEachCheckedSettingIsQueried(t *testing.T) {
 	names := regexp.MustCompile(`(?:must\(|\bs\[|\.Settings\[)"(\w+)"`).FindAllStringSubmatch(string(checked), -1)
 	require.NotEmpty(t, names)
 	for _, name := range names {
-		require.True(t, strings.Contains(string(queried), "'"+name[1]+"'"), "add %s to checkupSQL", name[1])
+		require.True(t, strings.Contains(string(queried), `"`+name[1]+`"`), "add %s to checkedSettings", name[1])
 	}
 }

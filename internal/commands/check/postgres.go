@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pg/required"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/sys/maybe"
@@ -259,6 +260,11 @@ func (j *checker) settings() {
 	}
 }
 
+var levelOfNeed = map[required.Need]diagnosis.Level{
+	required.ForReplication: diagnosis.LevelError, required.ForCommits: diagnosis.LevelError,
+	required.Advised: diagnosis.LevelWarning,
+}
+
 func (j *checker) settingsOf(node string) {
 	const check = "settings"
 	c, answered := j.checkup(node)
@@ -278,12 +284,12 @@ func (j *checker) settingsOf(node string) {
 		}
 	}
 	s := c.Settings
-	must("wal_level", s["wal_level"] == "replica" || s["wal_level"] == "logical", diagnosis.LevelError,
-		"replica or logical")
-	must("hot_standby", s["hot_standby"] == "on", diagnosis.LevelError,
-		"on: otherwise a standby cannot be asked anything")
-	must("fsync", s["fsync"] == "on", diagnosis.LevelError, "on: otherwise a crash loses acknowledged commits")
-	must("full_page_writes", s["full_page_writes"] == "on", diagnosis.LevelWarning, "on")
+	mustAll := func(rows []required.Setting) {
+		for _, row := range rows {
+			must(row.Name, row.Accepts(s[row.Name]), levelOfNeed[row.Need], row.Expected)
+		}
+	}
+	mustAll(required.OfServer)
 	for _, ip := range j.CIB.Addresses(j.CIB.MandatoryFollowers(j.Resource)) {
 		must("listen_addresses", !remote.ParseListened(s["listen_addresses"]).Lacks(ip), diagnosis.LevelError,
 			"the virtual IP "+ip+" among them, which pgsqlms join adds to the list that init has written")
@@ -293,17 +299,10 @@ func (j *checker) settingsOf(node string) {
 		fmt.Sprintf("%d or more: one for each standby, and one for pgsqlms", senders))
 	must("wal_log_hints", s["wal_log_hints"] == "on" || s["data_checksums"] == "on", diagnosis.LevelWarning,
 		"on, or data checksums: pg_rewind needs one of them")
-	for _, name := range slices.Sorted(maps.Keys(s)) {
-		switch name {
-		case "recovery_target_timeline":
-			must(name, s[name] == "latest" || s[name] == "", diagnosis.LevelError,
-				"latest: otherwise a standby does not follow a new primary")
-		case "recovery_target_action", "recovery_target_inclusive":
-		default:
-			must(name, !strings.HasPrefix(name, "recovery_target") || s[name] == "", diagnosis.LevelError,
-				"not set: a standby would stop there")
-		}
+	for _, name := range slices.Sorted(slices.Values(datadir.RecoveryTargets)) {
+		must(name, s[name] == "", diagnosis.LevelError, "not set: a standby would stop there")
 	}
+	mustAll(required.OfRecovery)
 	must("allow_alter_system", s["allow_alter_system"] == "on", j.needOfAlterSystem(),
 		"on: otherwise "+settings.WithoutAlterSystem)
 	j.archivingAndRights(check, node, c)

@@ -19,6 +19,7 @@ import (
 	"pgsqlms/internal/pg/libpq"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/pg/required"
 	"pgsqlms/internal/text/shell"
 )
 
@@ -43,12 +44,15 @@ func (v Values) Number(name string) int {
 // defaultValues returns the settings that init looks at, with PostgreSQL's defaults.
 func defaultValues(major int) Values {
 	v := Values{
-		listenSetting: "localhost", "wal_level": "replica", "hot_standby": "on", "max_wal_senders": "10",
+		listenSetting: "localhost", "max_wal_senders": "10",
 		"max_replication_slots": "10", "wal_log_hints": "off", "wal_retrieve_retry_interval": "5000",
-		"recovery_target_timeline": "latest", "logging_collector": "off", "log_destination": "stderr",
+		"logging_collector": "off", "log_destination": "stderr",
 		query.CommitSetting: "on",
 		// before PostgreSQL 14, by the --auth-host that init gives to initdb
 		"synchronous_standby_names": "", encryptionSetting: hba.SCRAM,
+	}
+	for _, s := range required.For(required.ForReplication) {
+		v[s.Name] = s.Good[0]
 	}
 	if major < keepSizeMajor {
 		v["wal_keep_segments"] = "0"
@@ -101,9 +105,9 @@ func (v Values) collector(missing *[]conftext.Setting) func(lacking bool, name, 
 // stays.
 func requiredSettings(have Values, n needs) (missing []conftext.Setting) {
 	set := have.collector(&missing)
-	set(have["wal_level"] == "minimal", "wal_level", "replica", "")
-	set(have["hot_standby"] != "on", "hot_standby", "on", "")
-	set(have["recovery_target_timeline"] != "latest", "recovery_target_timeline", "latest", "")
+	for _, s := range required.For(required.ForReplication) {
+		set(!s.Accepts(have[s.Name]), s.Name, s.Good[0], "")
+	}
 	const spare = 3 // two for pg_basebackup, and one for the commands
 	for _, name := range []string{"max_wal_senders", "max_replication_slots"} {
 		set(have.Number(name) < n.receivers+n.nodes+spare, name,

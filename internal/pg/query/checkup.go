@@ -3,9 +3,13 @@ package query
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/required"
 	"pgsqlms/internal/pg/wal"
 )
 
@@ -76,27 +80,33 @@ SELECT slot_name, active, pg_catalog.pg_wal_lsn_diff(
   (pg_catalog.to_jsonb(s) ->> 'failover')::pg_catalog.bool, temporary, confirmed_flush_lsn, restart_lsn
 FROM pg_catalog.pg_replication_slots s ORDER BY slot_name`
 
-const checkupSQL = `
+// checkedSettings are those that a checkup has besides required.Settings and the recovery targets.
+var checkedSettings = []string{
+	"max_wal_senders", "wal_log_hints", "data_checksums", "wal_keep_size", "wal_keep_segments", "wal_segment_size",
+	"max_slot_wal_keep_size", "restore_command", "primary_slot_name", "synchronous_standby_names", "synchronous_commit",
+	"server_version", "archive_mode", "max_connections", "max_worker_processes", "max_prepared_transactions",
+	"max_locks_per_transaction", "sync_replication_slots", "hot_standby_feedback", "synchronized_standby_slots",
+	"allow_alter_system", "port", "ssl", "shared_preload_libraries", "archive_command", "archive_library",
+	"listen_addresses",
+}
+
+func checkupSQL() string {
+	names := slices.Concat(required.Names(required.Settings), datadir.RecoveryTargets, checkedSettings)
+	return `
 SELECT extract(epoch FROM pg_catalog.clock_timestamp());
 SELECT name, setting, CASE source WHEN 'command line' THEN 'start_opts' ELSE sourcefile END FROM pg_catalog.pg_settings
-WHERE name LIKE 'recovery\_target%' OR name IN ('wal_level', 'hot_standby', 'max_wal_senders', 'fsync',
-    'full_page_writes',
-  'wal_log_hints', 'data_checksums', 'wal_keep_size', 'wal_keep_segments', 'wal_segment_size', 'max_slot_wal_keep_size',
-  'restore_command', 'primary_slot_name', 'synchronous_standby_names', 'synchronous_commit', 'server_version',
-    'archive_mode',
-  'max_connections', 'max_worker_processes', 'max_prepared_transactions', 'max_locks_per_transaction',
-  'sync_replication_slots', 'hot_standby_feedback', 'synchronized_standby_slots', 'allow_alter_system',
-  'port', 'ssl', 'shared_preload_libraries', 'archive_command', 'archive_library', 'listen_addresses');
+WHERE name IN ('` + strings.Join(names, "', '") + `');
 ` + slotsSQL + `;
 SELECT last_failed_wal FROM pg_catalog.pg_stat_archiver
 WHERE (pg_catalog.current_setting('archive_mode') = 'always'
     OR pg_catalog.current_setting('archive_mode') = 'on' AND NOT pg_catalog.pg_is_in_recovery())
   AND last_failed_time > COALESCE(last_archived_time, '-infinity')`
+}
 
 // Checkup queries the server's settings, slots, archiver and clock.
 func (c *Conn) Checkup(ctx context.Context) (Checkup, error) {
 	asked := time.Now()
-	tables, err := c.Query(ctx, checkupSQL)
+	tables, err := c.Query(ctx, checkupSQL())
 	if err != nil {
 		return Checkup{}, err
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"pgsqlms/internal/pg/required"
 )
 
 // ofAgent are the settings that the agent manages or relies on, each with what to do instead.
@@ -66,22 +68,24 @@ func Refuse(name, value string) *Refusal {
 	return refuseValue(name, value, byHand)
 }
 
-// endangers returns why the cluster cannot work with a value, or nil. Without WAL senders, PostgreSQL acknowledges
-// commits at once, whatever synchronous_standby_names says (SyncRepRequested in syncrep.h).
+// endangers returns why the cluster cannot work with a value, or nil.
 func endangers(name, value string) *Refusal {
-	const alone = "no standby could stream, and commits would wait for none"
+	row, isHarmed := required.Harmed(name, plainBool(strings.ToLower(value)))
 	switch {
-	case name == "wal_level" && strings.EqualFold(value, "minimal"):
-		return &Refusal{"with wal_level=minimal, " + alone, "replica or logical", "set one of these"}
+	case isHarmed && row.Need == required.ForReplication:
+		return &Refusal{harmOf(row), row.Expected, "set one of these"}
 	case name == "max_wal_senders" && !AtLeast(value, 1):
 		return &Refusal{
-			"max_wal_senders is not a number above 0: " + alone, "at least the number of nodes", "set a higher number",
+			"max_wal_senders is not a number above 0: " + required.Alone, "at least the number of nodes",
+			"set a higher number",
 		}
 	case name == "allow_alter_system" && plainBool(strings.ToLower(value)) != "on":
 		return &Refusal{"without allow_alter_system, " + WithoutAlterSystem, "on", "leave it on"}
 	}
 	return nil
 }
+
+func harmOf(s required.Setting) string { return fmt.Sprintf("with %s=%s, %s", s.Name, s.Bad, s.Harm) }
 
 // refuseValue is Refuse for a setting that may have other values.
 func refuseValue(name, value, byHand string) *Refusal {
@@ -103,9 +107,11 @@ func refuseValue(name, value, byHand string) *Refusal {
 
 // Caution returns a warning about a value that is allowed and endangers commits; empty for any other.
 func Caution(name, value string) string {
-	switch value = plainBool(strings.ToLower(value)); {
-	case (name == "fsync" || name == "full_page_writes") && value == "off":
-		return fmt.Sprintf("with %s=off, a power loss can damage the data", name)
+	value = plainBool(strings.ToLower(value))
+	row, isHarmed := required.Harmed(name, value)
+	switch {
+	case isHarmed && row.Need != required.ForReplication:
+		return harmOf(row)
 	case name == "synchronous_commit" && (value == "off" || value == "local"):
 		return fmt.Sprintf("with %s=%s, a failover can lose acknowledged commits", name, value)
 	case name == "synchronous_commit" && value == "remote_write":
