@@ -46,7 +46,7 @@ func pages(root string) (map[string]string, error) {
 		return nil, err
 	}
 	facts := metadata.Facts{Reasons: reasons(), Scores: scores, Commands: all, Exits: exits,
-		Metrics: status.Metrics(), Codes: rowsOf(codes), Checks: rowsOf(checks)}
+		Metrics: status.Metrics(), Codes: rowsOf(codes()), Checks: rowsOf(checks)}
 	return map[string]string{
 		"docs/reference.md":           metadata.Reference(facts),
 		"docs/reference-messages.md":  metadata.MessageReference(facts),

@@ -29,7 +29,7 @@ func assertExplains(t *testing.T, table []problem, names []string) {
 		assert.NotContains(t, p.meaning+p.remedy, "\n", p.name)
 	}
 	slices.Sort(names)
-	assert.Equal(t, slices.Compact(names), explained, "problems.go needs one row for each, in this order")
+	assert.Equal(t, slices.Compact(names), explained, "each needs one meaning and one remedy, in this order")
 }
 
 func sharedConditions() []diagnosis.Condition { return slices.Concat(diagnosis.Own{}.WithShared()...) }
@@ -41,11 +41,11 @@ func TestEveryCodeIsExplained(t *testing.T) {
 		if c.Shown&diagnosis.InStatus != 0 || c.Blocks&(diagnosis.BlocksPromotion|diagnosis.BlocksFailover) != 0 {
 			names = append(names, string(c.Code))
 			for _, also := range c.Also {
-				names = append(names, string(also))
+				names = append(names, string(also.Code))
 			}
 		}
 	}
-	assertExplains(t, codes, names)
+	assertExplains(t, codes(), names)
 }
 
 // The checks that only pgsqlms check has are in no table, so their names are read from the source.

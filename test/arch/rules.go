@@ -233,7 +233,7 @@ var mayImport = map[string][]string{
 
 	// Writes the reference page, for which it collects the tables of other packages. It is no part of the agent.
 	"metadata/gen": {"metadata", "internal/ocf", "internal/agent/reason", "internal/commands",
-		"internal/commands/status", "internal/election"},
+		"internal/commands/shared/diagnosis", "internal/commands/status", "internal/election"},
 }
 
 // forAll names the packages that every other may import. They work on text alone, except for the one that looks up

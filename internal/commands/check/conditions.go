@@ -1,8 +1,6 @@
 package check
 
 import (
-	"slices"
-
 	"pgsqlms/internal/commands/shared/diagnosis"
 )
 
@@ -27,66 +25,64 @@ func Diagnose(f Facts) *diagnosis.Diagnosis {
 // of checker, which gives each finding its level and, unless all is well, its code. A new one belongs at the end of the
 // last list.
 func Conditions(f *Facts) diagnosis.Own {
-	setup := func(c diagnosis.Code, look func(*checker)) diagnosis.Condition {
+	anyNode := func(c diagnosis.Code, look func(*checker)) diagnosis.Condition {
 		return diagnosis.Condition{Code: c, Shown: diagnosis.InCheck,
 			Find: func(d *diagnosis.Diagnosis) []diagnosis.Case {
-				if d.NoInstance && !slices.Contains(withoutInstance, c) {
-					return nil
-				}
 				j := checker{diagnosis.Collector{Diagnosis: d}, f}
 				look(&j)
 				return j.Cases
 			}}
 	}
+	withInstance := func(c diagnosis.Code, look func(*checker)) diagnosis.Condition {
+		return anyNode(c, func(j *checker) {
+			if !j.NoInstance {
+				look(j)
+			}
+		})
+	}
 	return diagnosis.Own{ // a key only says before which shared condition these are listed
-		"outsider-is-node": {setup("query-of-node", (*checker).queryOfNode)},
-		"conninfo-refused": {setup("outsider-wal", (*checker).outsidersWAL),
-			setup("permanent-slots", (*checker).permanentSlots)},
-		"setting-refused": {setup("configurations-differ", (*checker).compareConfigurations)},
+		"outsider-is-node": {anyNode("query-of-node", (*checker).queryOfNode)},
+		"conninfo-refused": {withInstance("outsider-wal", (*checker).outsidersWAL),
+			withInstance("permanent-slots", (*checker).permanentSlots)},
+		"setting-refused": {withInstance("configurations-differ", (*checker).compareConfigurations)},
 		"no-instance-here": {
-			setup("no-quorum-policy", (*checker).quorumPolicy),
-			setup("nobody-to-fence", (*checker).fenceable),
-			setup("fence-power", (*checker).FencePower),
-			setup("two-nodes", (*checker).twoNodes),
-			setup("detection", (*checker).detection),
-			setup("watchdog-timeouts", (*checker).watchdogTimeouts),
-			setup(leaseCode, (*checker).primaryLease),
-			setup("clone", (*checker).CheckClone),
-			setup("stickiness", (*checker).stickiness),
-			setup("operations", (*checker).operations),
-			setup("colocations", (*checker).colocations),
-			setup("orders", (*checker).orders),
-			setup("address", (*checker).address),
-			setup("versions", (*checker).compareVersions),
-			setup("way-in", (*checker).agentConnection),
-			setup("names", (*checker).applicationNames),
-			setup("replication", (*checker).replicationTests),
-			setup("replication-from-itself", (*checker).selfTest),
-			setup("settings", (*checker).settings),
-			setup("nodes-differ", (*checker).compareNodes),
-			setup("synchronous", (*checker).synchronous),
-			setup("commit-defaults", (*checker).commitDefaults),
-			setup("subscriptions", (*checker).subscriptions),
-			setup("kept-wal", (*checker).keptWAL),
-			setup("logical-slots", (*checker).logicalSlots),
-			setup("service", (*checker).service),
-			setup("unit", (*checker).postmasterUnit),
-			setup("mounts", (*checker).awaitedMounts),
-			setup("needrestart", (*checker).needrestart),
-			setup("health-socket", (*checker).healthSocket),
-			setup("free-space", (*checker).freeSpace),
-			setup("kept-data", (*checker).keptData),
-			setup("files", (*checker).copyableFiles),
-			setup("repair-needs", (*checker).repairNeeds),
-			setup("restore-filter", (*checker).restoreFilter),
-			setup("name-service", (*checker).nameService),
-			setup("pools", (*checker).pools),
+			anyNode("no-quorum-policy", (*checker).quorumPolicy),
+			anyNode("nobody-to-fence", (*checker).fenceable),
+			anyNode("fence-power", (*checker).FencePower),
+			anyNode("two-nodes", (*checker).twoNodes),
+			anyNode("detection", (*checker).detection),
+			anyNode("watchdog-timeouts", (*checker).watchdogTimeouts),
+			withInstance(leaseCode, (*checker).primaryLease),
+			anyNode("clone", (*checker).CheckClone),
+			anyNode("stickiness", (*checker).stickiness),
+			anyNode("operations", (*checker).operations),
+			anyNode("colocations", (*checker).colocations),
+			anyNode("orders", (*checker).orders),
+			anyNode("address", (*checker).address),
+			withInstance("versions", (*checker).compareVersions),
+			withInstance("way-in", (*checker).agentConnection),
+			withInstance("names", (*checker).applicationNames),
+			withInstance("replication", (*checker).replicationTests),
+			withInstance("replication-from-itself", (*checker).selfTest),
+			withInstance("settings", (*checker).settings),
+			withInstance("nodes-differ", (*checker).compareNodes),
+			anyNode("synchronous", (*checker).synchronous),
+			withInstance("commit-defaults", (*checker).commitDefaults),
+			withInstance("subscriptions", (*checker).subscriptions),
+			withInstance("kept-wal", (*checker).keptWAL),
+			withInstance("logical-slots", (*checker).logicalSlots),
+			withInstance("service", (*checker).service),
+			withInstance("unit", (*checker).postmasterUnit),
+			withInstance("mounts", (*checker).awaitedMounts),
+			withInstance("needrestart", (*checker).needrestart),
+			anyNode("health-socket", (*checker).healthSocket),
+			withInstance("free-space", (*checker).freeSpace),
+			withInstance("kept-data", (*checker).keptData),
+			withInstance("files", (*checker).copyableFiles),
+			withInstance("repair-needs", (*checker).repairNeeds),
+			withInstance("restore-filter", (*checker).restoreFilter),
+			withInstance("name-service", (*checker).nameService),
+			withInstance("pools", (*checker).pools),
 		},
 	}
-}
-
-// withoutInstance are the checks of the setup that need no instance on this node.
-var withoutInstance = []diagnosis.Code{
-	"no-quorum-policy", "nobody-to-fence", "fence-power", "two-nodes", "detection", "clone", "stickiness", "operations",
-	"colocations", "orders", "address", "synchronous", "query-of-node", "health-socket", "watchdog-timeouts",
 }

@@ -29,17 +29,33 @@ const (
 
 var archiveConditions = []Condition{
 	{Code: "archiving-stuck", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck,
-		Blocks: WarnsSwitchover, OfNode: func(d *Diagnosis, v *Node) []Case { return archiving(d, v, false) }},
+		Blocks: WarnsSwitchover,
+		Meaning: "WAL has waited for the archiver for over 10 s. This is a notice at first, and a problem after 5 " +
+			"minutes",
+		Remedy: "Check with `ps` which child process of the archiver hangs",
+		OfNode: func(d *Diagnosis, v *Node) []Case { return archiving(d, v, false) }},
 	{Code: ArchivingFails, Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
+		Meaning: "`archive_command` fails, and WAL piles up. This is a notice at first, and a problem after 5 " +
+			"minutes",
+		Remedy: "Read the primary's log, and repair the archive",
 		OfNode: func(d *Diagnosis, v *Node) []Case { return archiving(d, v, true) }},
 	{Code: "unarchived-not-kept", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
-		Blocks: WarnsSwitchover, OfNode: unarchivedNotKept},
+		Blocks:  WarnsSwitchover,
+		Meaning: "The archive fails or hangs, and no standby keeps the WAL that waits for it",
+		Remedy:  "Repair the archive at once. Until then, free disk space on the standbys",
+		OfNode:  unarchivedNotKept},
 	{Code: UnarchivedNotOnTarget, Check: "archiving", Level: LevelWarning, Blocks: BlocksMoveTo,
 		OfNode: unarchivedNotOnTarget},
 	{Code: "archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
-		Find: archiveGaps},
+		Meaning: "Some WAL is not known to be archived, and the primary does not have it. A restore from an older " +
+			"backup stops at that gap",
+		Remedy: "Repair the archive, and start all nodes. If the gap stays, take a new backup from the primary",
+		Find:   archiveGaps},
 	{Code: "streamed-archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
-		Find: func(d *Diagnosis) []Case { return streamedArchive(d, true) }},
+		Meaning: "Barman or `pg_receivewal` gets the WAL only by streaming, and so lacks the history file of a " +
+			"skipped timeline number. A restore from an older backup stops at that number",
+		Remedy: "Take a new backup, and [complete the archive](backups.md#complete-a-streamed-archive)",
+		Find:   func(d *Diagnosis) []Case { return streamedArchive(d, true) }},
 	{Code: "streamed-archive-only", Check: "archiving", Level: LevelWarning, Shown: InCheck,
 		Find: func(d *Diagnosis) []Case { return streamedArchive(d, false) }},
 }

@@ -21,6 +21,8 @@ var cascadeConditions = []Condition{
 				"a standby that streams from the primary", "choose another node; or "+unset)
 		}},
 	{Code: "upstream-unused", Level: LevelWarning, Shown: InStatus,
+		Meaning: "A cascading standby streams from the primary instead of its upstream",
+		Remedy:  "Repair the cause that `pgsqlms status` names; the agent tries again",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if v.wantedUpstream == "" || v.State != StateStreaming || v.Upstream != d.Primary {
 				return nil

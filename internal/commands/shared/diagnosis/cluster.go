@@ -26,7 +26,9 @@ const (
 // clusterConditions concern the cluster as a whole.
 var clusterConditions = []Condition{
 	{Code: "pacemaker-silent", Check: "pacemaker", Level: LevelError, Shown: InStatus | InCheck,
-		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
+		Blocks:  BlocksSwitchover | BlocksRejoin | BlocksFailover,
+		Meaning: "Pacemaker does not answer on this node",
+		Remedy:  "`systemctl status pacemaker corosync`; if it is stopped, `pcs cluster start`",
 		Find: func(d *Diagnosis) []Case {
 			found := notLive(&d.Survey)
 			if d.FromDisk {
@@ -36,18 +38,27 @@ var clusterConditions = []Condition{
 		}},
 	{Code: "no-coordinator", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck,
 		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
+		Meaning: "The nodes have not yet chosen a DC (the node that makes the cluster's decisions), or the nodes do " +
+			"not see each other",
+		Remedy: "Wait; if this persists, check `corosync-quorumtool`",
 		Find: func(d *Diagnosis) []Case {
 			return ReportIf(d.Live() && d.State.DC == "",
 				"no node coordinates the cluster: an election is under way, or the nodes do not see each other",
 				"a coordinator", "check corosync: corosync-quorumtool")
 		}},
 	{Code: "no-quorum", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck,
-		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
+		Blocks:  BlocksSwitchover | BlocksRejoin | BlocksFailover,
+		Meaning: "This node and those that it can reach are too few for a quorum, so no node is promoted",
+		Remedy:  "Start the other nodes, or [go on without them](recovery.md#two-of-three-nodes-are-lost)",
 		Find: func(d *Diagnosis) []Case {
 			return ReportIf(awaitsQuorum(d), noQuorum(&d.Survey), "a quorum", QuorumToDo(&d.Survey))
 		}},
 	{Code: "no-quorum-ignored", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck,
 		Blocks: BlocksSwitchover | BlocksRejoin,
+		Meaning: "There is no quorum, but `no-quorum-policy=ignore` is set. So the nodes that are cut off may have " +
+			"a primary of their own",
+		Remedy: "Bring the other nodes back. With [two nodes](two-nodes.md), set `two_node: 1` in `corosync.conf`, " +
+			"and then the property `no-quorum-policy=stop`",
 		Find: func(d *Diagnosis) []Case {
 			lost := d.Live() && d.State.DC != "" && !d.State.Quorum
 			return ReportIf(lost && d.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore, noQuorum(&d.Survey),
@@ -61,6 +72,8 @@ var clusterConditions = []Condition{
 			return AsExpected("quorum yes, DC " + d.State.DC)
 		}},
 	{Code: FencingOff, Check: "fencing", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
+		Meaning: "Fencing is off, so two primaries are possible",
+		Remedy:  "[Set up fencing](fencing.md)",
 		Find: func(d *Diagnosis) []Case {
 			property := d.CIB.FencingProperty()
 			if d.CIB.Fencing() {
@@ -71,10 +84,14 @@ var clusterConditions = []Condition{
 				"on", "configure a fence device, then: "+fencingOn(d.CIB))
 		}},
 	{Code: NoFenceDevice, Check: FenceDevicesCheck, Level: LevelError, Shown: InStatus | InCheck,
-		Blocks: BlocksSwitchover,
-		Find:   workingFencing},
+		Blocks:  BlocksSwitchover,
+		Meaning: "No fence device runs, and no watchdog can take its place",
+		Remedy:  "[Set up fencing](fencing.md), or repair the device",
+		Find:    workingFencing},
 	{Code: "fence-device-down", Check: FenceDevicesCheck, Level: LevelWarning, Shown: InStatus | InCheck,
-		Blocks: WarnsSwitchover,
+		Blocks:  WarnsSwitchover,
+		Meaning: "A fence device does not run",
+		Remedy:  "Repair it; then `pcs resource cleanup DEVICE`",
 		Find: func(d *Diagnosis) []Case {
 			_, down := fenceDevices(d)
 			if len(down) == 0 || !d.CIB.Fencing() {
@@ -84,6 +101,8 @@ var clusterConditions = []Condition{
 				"crm_resource --cleanup -r "+shell.Word(down[0]))
 		}},
 	{Code: "fencing-trouble", Check: "fencing", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
+		Meaning: "The node's fencing is pending or has failed",
+		Remedy:  "`pcs stonith history show NODE`; repair the device if it has failed",
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, f := range d.State.Fencings {
 				if f.Status != "success" && !d.FencingResolved(f) {
@@ -100,7 +119,10 @@ var clusterConditions = []Condition{
 			return found
 		}},
 	{Code: "maintenance-mode", Check: "maintenance", Level: LevelWarning, Shown: InStatus | InCheck,
-		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
+		Blocks:  BlocksSwitchover | BlocksRejoin | BlocksFailover,
+		Meaning: "The cluster is in maintenance mode, so Pacemaker neither monitors nor recovers anything",
+		Remedy: "After your work, make sure that each node is either online or powered off. Then run `pcs property " +
+			"set maintenance-mode=false`",
 		Find: func(d *Diagnosis) []Case {
 			if !d.InMaintenanceMode() {
 				return AsExpected("maintenance mode off")
@@ -166,29 +188,40 @@ func fencingToDo(f crm.Fencing) string {
 // primaryConditions concern which node is the primary, and what keeps all nodes from being promoted.
 var primaryConditions = []Condition{
 	{Code: TwoPrimaries, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
+		Meaning: "More than one node runs a primary",
+		Remedy:  "Keep clients away, and see [Two primaries](troubleshooting.md#two-primaries)",
 		Find: func(d *Diagnosis) []Case {
 			return ReportIf(len(d.primaries) > 1,
 				console.And(d.primaries)+" run primaries: whatever commits on one is not on the other",
 				"one primary", twoPrimariesToDo(d))
 		}},
 	{Code: NoPrimary, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
+		Meaning: "No node is promoted, so no client can write",
+		Remedy:  "`pgsqlms explain`",
 		Find: func(d *Diagnosis) []Case {
 			return inBrief("no client can write", ReportIf(d.Live() && d.Primary == "" && !d.IsStandbySite(),
 				whyNobodyWrites(d), "one promoted node", noPrimaryToDo(d)))
 		}},
 	{Code: "primary-unplaced", Level: LevelWarning, Shown: InStatus,
+		Meaning: "A primary answers, but Pacemaker does not answer here, so it is not known on which node that " +
+			"primary runs",
+		Remedy: "`pgsqlms status` on another node",
 		Find: func(d *Diagnosis) []Case {
 			return ReportIf(!d.Live() && d.Primary == "" && d.upstream != nil,
 				"a primary answers at the address in primary_conninfo; on which node it runs cannot be determined "+
 					"from here", "", "")
 		}},
 	{Code: "primary-unknown", Level: LevelUnknown, Shown: InStatus,
+		Meaning: "Neither Pacemaker nor a primary answers here",
+		Remedy:  "`pgsqlms status` on another node",
 		Find: func(d *Diagnosis) []Case {
 			return ReportIf(!d.Live() && d.Primary == "" && d.upstream == nil, "which node is the primary", "",
 				"pgsqlms status, on another node")
 		}},
 	{Code: "not-promotable", Check: "promotable", Level: LevelError, Shown: InStatus,
-		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
+		Blocks:  BlocksSwitchover | BlocksRejoin | BlocksFailover,
+		Meaning: "The resource is not a promotable clone",
+		Remedy:  "[Configure it as one](manual-setup.md)",
 		Find: func(d *Diagnosis) []Case {
 			if d.Resource.Promotable() {
 				return AsExpected(d.Resource.Name + " in " + d.Resource.Clone)
@@ -196,6 +229,8 @@ var primaryConditions = []Condition{
 			return Report("the resource is no promotable clone", "a promotable clone", ManualSetup+", step 5")
 		}},
 	{Code: "target-role", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
+		Meaning: "The resource's `target-role` forbids a promotion",
+		Remedy:  "Remove that meta attribute. Only after a restore or an upgrade, run `pgsqlms adopt` instead",
 		Find: func(d *Diagnosis) []Case {
 			state, forbids := map[crm.Role]string{
 				crm.RoleStopped: "is disabled", crm.RoleUnpromoted: "may not be promoted",
@@ -205,12 +240,16 @@ var primaryConditions = []Condition{
 				enableToDo(d, d.Resource.UnsetCommand("target-role")))
 		}},
 	{Code: "all-stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
+		Meaning: "The property `stop-all-resources` is true",
+		Remedy:  "`pcs property set stop-all-resources=false`",
 		Find: func(d *Diagnosis) []Case {
 			return ReportIf(unpromoted(d) && ocf.IsTrue(d.CIB.Properties["stop-all-resources"]),
 				"the cluster is told to stop all resources (stop-all-resources)",
 				"", SetProperty("stop-all-resources", "false"))
 		}},
 	{Code: "resource-unmanaged", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
+		Meaning: "The resource is unmanaged, so Pacemaker does not act on it, and no node is promoted",
+		Remedy:  "Remove the meta attribute `is-managed`",
 		Find: func(d *Diagnosis) []Case {
 			managed, set := d.Resource.Meta["is-managed"]
 			return ReportIf(unpromoted(d) && set && !ocf.IsTrue(managed),
@@ -218,6 +257,10 @@ var primaryConditions = []Condition{
 				"", manageInstances(d.Resource))
 		}},
 	{Code: CommitsHang, Level: LevelError, Shown: InStatus,
+		Meaning: "Commits hang, because too few synchronous standbys are connected, or the connected ones do not " +
+			"answer",
+		Remedy: "Bring a standby back, repair the network to it, or see [Commits " +
+			"hang](troubleshooting.md#commits-hang)",
 		Find: func(d *Diagnosis) []Case { return ReportOn(d.Primary, hangingCommits(d)) }},
 }
 
@@ -382,24 +425,35 @@ const (
 // pastConditions concern Pacemaker's failure history and the cluster's record.
 var pastConditions = []Condition{
 	{Code: FailedActions, Check: "failed actions", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
-		Find: failedActions},
+		Meaning: "Pacemaker remembers failed actions",
+		Remedy:  "Repair the cause" + thenClear,
+		Find:    failedActions},
 	{Code: "promotion-waited", Level: LevelWarning, Shown: InStatus,
+		Meaning: "A promotion had to wait for votes. There is a primary by now, but Pacemaker still counts that " +
+			"wait as a failure, towards `migration-threshold`",
+		Remedy: "[Clear the failures](recovery.md#clear-failures)",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(slices.ContainsFunc(d.failuresOf(v.Name), d.isEndedWait),
 				"its promotion had to wait for votes, which Pacemaker still counts as a failure", "",
 				Cleanup(d.Resource.Name, v.Name))
 		}},
 	{Code: "can-be-forced", Level: LevelWarning, Shown: InStatus,
+		Meaning: "A promotion is waiting for missing nodes. You can force it, but that may lose commits",
+		Remedy:  "Only if the awaited nodes are lost for good, [force it](recovery.md#force-a-promotion)",
 		Find: func(d *Diagnosis) []Case {
 			return ReportIf((d.Has(ElectionWaits) || d.Has(NoneWithinLimit)) && !d.NoneMayBePrimary(), CanBeForced, "",
 				ForceCommand)
 		}},
 	{Code: "no-record", Level: LevelWarning, Shown: InStatus,
+		Meaning: "The cluster has no promotion record yet",
+		Remedy:  "Wait for the primary's monitor",
 		Find: func(d *Diagnosis) []Case {
 			return ReportIf(!d.HasRecord() && d.Primary != "",
 				"the cluster has no promotion record yet: the first monitor of a primary writes it", "", "")
 		}},
 	{Code: "record-unreadable", Level: LevelError, Shown: InStatus,
+		Meaning: "The promotion record in the CIB cannot be parsed",
+		Remedy:  "`pgsqlms history` shows what this node knows",
 		Find: func(d *Diagnosis) []Case {
 			if d.HasRecord() && d.RecordErr != nil {
 				return Report(d.RecordErr.Error(), "", "pgsqlms history, which tells what this node knows itself")
@@ -407,6 +461,10 @@ var pastConditions = []Condition{
 			return nil
 		}},
 	{Code: "primary-alone", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck,
+		Meaning: "The primary has acknowledged commits without a synchronous standby, so no other node can be " +
+			"promoted",
+		Remedy: "Bring a standby back, or wait for it to catch up; if the primary is down, bring the primary's " +
+			"node back",
 		Find: func(d *Diagnosis) []Case {
 			record := d.Record
 			if d.RecordErr != nil || !record.Alone() {
@@ -421,6 +479,8 @@ var pastConditions = []Condition{
 				aloneRemedy(d, record)))
 		}},
 	{Code: "promotion-unfinished", Level: LevelWarning, Shown: InStatus,
+		Meaning: "A promotion has begun, and the promotion record does not show its result yet",
+		Remedy:  "If this persists, `pgsqlms explain`",
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, next := range d.Record.Next {
 				found = append(found,
@@ -472,10 +532,18 @@ func (d *Diagnosis) isEndedWait(f crm.Failure) bool {
 // constraintConditions concern the administrator's constraints, and safeguards that were switched off.
 var constraintConditions = []Condition{
 	{Code: "constraint", Check: "constraints", Level: LevelWarning, Shown: InStatus | InCheck,
-		Find: func(d *Diagnosis) []Case { return constraints(d, true) }},
+		Meaning: "A constraint restricts where PostgreSQL or the primary may run. It is a ban, or was left behind " +
+			"by a manual move such as `crm_resource --move`",
+		Remedy: "`pgsqlms status` says whether and how to remove it",
+		Find:   func(d *Diagnosis) []Case { return constraints(d, true) }},
 	{Code: "mild-constraint", Check: "constraints", Level: LevelWarning, Shown: InStatus,
-		Find: func(d *Diagnosis) []Case { return constraints(d, false) }},
+		Meaning: "A location constraint makes Pacemaker avoid a node, but is not an outright ban",
+		Remedy:  "Unless it is intended, remove it as `pgsqlms status` says",
+		Find:    func(d *Diagnosis) []Case { return constraints(d, false) }},
 	{Code: DrawsPrimary, Level: LevelWarning, // the role's own constraints are shown with the last role change
+		Meaning: "A constraint ties a colocated resource, such as the virtual IP, to the node. So Pacemaker moves " +
+			"the primary to that node whenever it can",
+		Remedy: "Unless you intend that, remove the constraint as `pgsqlms explain` says",
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, l := range d.FollowerConstraints() {
 				if name, of := NameOf(&d.Survey, l); l.Score >= crm.Infinity {
@@ -487,6 +555,8 @@ var constraintConditions = []Condition{
 			return found
 		}},
 	{Code: "guard-off", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
+		Meaning: "`sync_guard` is off, so the next primary may lack acknowledged commits",
+		Remedy:  "`pcs resource update RESOURCE sync_guard=true`",
 		Find: func(d *Diagnosis) []Case {
 			value, off := d.GuardOff()
 			found := ReportIf(off,

@@ -20,14 +20,42 @@ type Code string
 // conditions, so that they cannot contradict each other.
 type Condition struct {
 	Code   Code
-	Also   []Code // other codes that its findings can have
 	Check  string // the name under which check, switchover and rejoin list it
 	Level  Level  // the severity, unless the finding sets its own
 	Shown  Shown  // the commands that list it, whatever it blocks
 	Blocks Blocks // what is refused while it holds
 
+	// What the reference says of a code that status or explain prints, as Markdown. A finding has its own, more
+	// precise remedy.
+	Meaning, Remedy string
+
+	Also []Condition // other codes that its findings can have, with their Meaning and Remedy
+
 	Find   func(*Diagnosis) []Case        // checks the cluster
 	OfNode func(*Diagnosis, *Node) []Case // checks each node in turn
+}
+
+// Parts of several remedies.
+const (
+	askAgain  = "Run the command again; if this persists, read Pacemaker's log for pacemaker-attrd"
+	thenClear = "; then [clear the failures](recovery.md#clear-failures)"
+)
+
+// explained returns a condition with its Meaning and Remedy.
+func (c Condition) explained(meaning, remedy string) Condition {
+	c.Meaning, c.Remedy = meaning, remedy
+	return c
+}
+
+// Explained returns the conditions that have a Meaning, in the order of their codes.
+func Explained() (all []Condition) {
+	for _, c := range slices.Concat(groups()...) {
+		if c.Meaning != "" {
+			all = append(append(all, c), c.Also...)
+		}
+	}
+	slices.SortFunc(all, func(a, b Condition) int { return cmp.Compare(a.Code, b.Code) })
+	return all
 }
 
 // groups returns the conditions that the commands share, in the order in which status shows them.

@@ -12,7 +12,9 @@ import (
 // switchover.
 var conninfoConditions = []Condition{
 	{Code: "conninfo-refused", Check: "primary_conninfo", Level: LevelError, Shown: InStatus | InCheck,
-		Blocks: BlocksMoveFrom,
+		Blocks:  BlocksMoveFrom,
+		Meaning: "libpq would refuse `primary_conninfo`, so the node cannot stream",
+		Remedy:  "Correct the setting, or the file that the setting names, and reload",
 		Find: func(d *Diagnosis) []Case {
 			err := refusedConninfo(d)
 			if err == nil {

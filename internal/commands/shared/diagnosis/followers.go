@@ -16,6 +16,8 @@ const (
 // followerConditions concern the resources that are colocated with the primary, and remote nodes.
 var followerConditions = []Condition{
 	{Code: "remote-node", Check: "nodes", Level: LevelWarning, Shown: InStatus | InCheck,
+		Meaning: "PostgreSQL may start on a Pacemaker Remote node, where it can neither vote nor be promoted",
+		Remedy:  "Add the constraint that `pgsqlms status` prints",
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, node := range d.OpenRemotes() {
 				found = append(found,
@@ -26,7 +28,9 @@ var followerConditions = []Condition{
 			return found
 		}},
 	{Code: "follower-not-installed", Check: "nodes", Level: LevelError, Shown: InStatus | InCheck,
-		Blocks: BlocksService,
+		Blocks:  BlocksService,
+		Meaning: "The node lacks the agent of a colocated resource, such as the virtual IP",
+		Remedy:  "Install or upgrade its package; then `pcs resource cleanup NAME`",
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			for _, name := range d.CIB.MandatoryFollowers(d.Resource) {
 				if d.CIB.IsNotInstalled(v.Name, name) && len(neverPrimary(d, v)) == 0 {
@@ -39,12 +43,16 @@ var followerConditions = []Condition{
 			return found
 		}},
 	{Code: followerFailed, Level: LevelError, Shown: InStatus,
+		Meaning: "A colocated resource, such as the virtual IP, has failed",
+		Remedy:  "Repair the cause; then `pcs resource cleanup NAME`",
 		Find: ofFollowers(func(_ *Diagnosis, f Follower) []Case {
 			return ReportIf(f.Failed, f.Name+" has failed", "", "repair the cause, then crm_resource --cleanup -r "+
 				shell.Word(f.Name))
 		}),
 	},
 	{Code: followerAway, Level: LevelError, Shown: InStatus,
+		Meaning: "A colocated resource, such as the virtual IP, is stopped or on the wrong node",
+		Remedy:  "`crm_resource --why -r NAME`",
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
 			if f.disabled && misplaced(d, f) {
 				return Report(f.Name+" is disabled, and is to run with the primary", "",
@@ -60,6 +68,8 @@ var followerConditions = []Condition{
 		}),
 	},
 	{Code: "follower-apart", Level: LevelWarning, Shown: InStatus,
+		Meaning: "A resource that should preferably run on the primary's node runs on another node",
+		Remedy:  "`crm_resource --why -r NAME`",
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
 			return ReportOn(d.PromotedNode(), ReportIf(misplaced(d, f) && !f.bound && len(f.Nodes) > 0,
 				f.Name+" runs on "+console.And(f.Nodes)+", and would better be here, with the primary", "",
@@ -67,11 +77,15 @@ var followerConditions = []Condition{
 		}),
 	},
 	{Code: "follower-under-way", Level: LevelWarning, Shown: InStatus | InTitle,
+		Meaning: "Pacemaker is running an action on a colocated resource",
+		Remedy:  "Wait",
 		Find: ofFollowers(func(_ *Diagnosis, f Follower) []Case {
 			return ReportIf(f.pending != "", f.Name+": "+f.pending, "", "")
 		}),
 	},
 	{Code: "follower-unmanaged", Level: LevelWarning, Shown: InStatus,
+		Meaning: "A colocated resource is unmanaged, so Pacemaker does not recover it",
+		Remedy:  "After your work, `pcs resource manage NAME`",
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
 			return stranded(d, f, ReportIf(f.unmanaged && !d.InMaintenanceMode(),
 				f.Name+" is unmanaged: Pacemaker does not recover it", "",

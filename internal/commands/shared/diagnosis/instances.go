@@ -22,11 +22,25 @@ import (
 // instanceConditions concern the instance on a node. The status that its agent publishes takes precedence over what can
 // be observed.
 var instanceConditions = []Condition{
-	{Code: Diverged, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: diverged},
-	{Code: CommitsAtRisk, Level: LevelError, Shown: InStatus, OfNode: commitsAtRisk},
+	{Code: Diverged, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
+		Meaning: "The node has WAL that the primary lacks, and cannot follow it",
+		Remedy: "[Rejoin it](recovery.md#rejoin-a-diverged-node), unless `commits-at-risk` or `diverged-unknown` " +
+			"is also shown. If there is no primary, run `pgsqlms explain`",
+		OfNode: diverged},
+	{Code: CommitsAtRisk, Level: LevelError, Shown: InStatus,
+		Meaning: "A diverged node may hold acknowledged commits that the primary lacks",
+		Remedy: "[Save its rows](troubleshooting.md#a-diverged-node-may-hold-acknowledged-commits) before you " +
+			"rejoin it",
+		OfNode: commitsAtRisk},
 	{Code: ElectionWaits, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksFailover,
+		Meaning: "A promotion could lose commits, so it waits for another node's vote or WAL",
+		Remedy: "Bring back the node that `pgsqlms explain` names, with its data. If a standby fails to fetch WAL " +
+			"from another standby, allow the standbys to connect to each other",
 		OfNode: electionWaits},
 	{Code: NoneWithinLimit, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksFailover,
+		Meaning: "No node is promoted, because commits may be missing: when the primary was lost, each standby that " +
+			"may be promoted did not stream, or lagged by more than `maxlag`",
+		Remedy: "Bring the old primary back, with its data",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !unpromoted(d) { // the node's next monitor removes that status
 				return nil
@@ -34,11 +48,16 @@ var instanceConditions = []Condition{
 			return v.statusOf(election.StatusNoneWithinLimit, "", "bring the old primary back, with the data it had")
 		}},
 	{Code: UnderRepair, Level: LevelWarning, Shown: InStatus | InTitle, Blocks: BlocksPromotion,
+		Meaning: "An automatic repair of the node is running",
+		Remedy:  "Wait",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusRepair, "", "wait; its log says how far it is")
 		}},
 	// only that node can tell whether the rejoin still runs
 	{Code: "rejoin-unfinished", Level: LevelError, Shown: InStatus,
+		Meaning: "A rejoin is running or was interrupted, and keeps PostgreSQL stopped",
+		Remedy: "Run `pgsqlms rejoin` on that node. The command finishes an interrupted rejoin, and does not " +
+			"disturb a running one",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(d.CIB.HasRejoin(d.Resource.Clone, v.Name),
 				"a repair of its data is under way, or was interrupted: until it is finished, PostgreSQL is kept "+
@@ -46,6 +65,10 @@ var instanceConditions = []Condition{
 				"", "pgsqlms rejoin, on "+v.Name+": it finishes an interrupted repair, and leaves a running one alone")
 		}},
 	{Code: "not-joined", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
+		Meaning: "The node has not joined, or still lacks the new data after `pgsqlms adopt`",
+		Remedy: "Run `pgsqlms join` there, unless it is a quorum-only node. After `adopt`, wait until the node is " +
+			"re-cloned automatically. If it has kept its old data, save what you need, and then delete that data " +
+			"with `pgsqlms join --discard-data`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if d.CIB.HasOldData(d.Resource.Clone, v.Name) {
 				return oldData(d, v)
@@ -55,33 +78,56 @@ var instanceConditions = []Condition{
 				"pgsqlms join, on "+v.Name+"; or, if it is only there for the quorum: "+KeepOff(d.Resource, v.Name))
 		}},
 	{Code: StorageHangs, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksMoveFrom,
-		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusStorageHangs, "", "") }},
+		Meaning: "The node's storage does not answer",
+		Remedy:  "Read the kernel's log, and repair the storage",
+		OfNode:  func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusStorageHangs, "", "") }},
 	{Code: "standby-closed", Check: "target", Level: LevelWarning, Shown: InStatus | InTitle, Blocks: BlocksMoveTo,
+		Meaning: "The standby accepts no connections until a transaction on the primary ends",
+		Remedy:  "Wait, or end that transaction",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusClosed, "the standby ",
 				"wait, or end that transaction; a failover can promote this standby meanwhile")
 		}},
 	{Code: "standby-inconsistent", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
+		Meaning: "The standby needs WAL from a primary to become consistent",
+		Remedy:  "Wait until there is a primary",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusInconsistent, "the standby ",
 				"wait; it streams that WAL as soon as there is a primary")
 		}},
-	{Code: standbyCrashed, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: crashedStandby},
-	{Code: AgentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: otherStatus},
-	{Code: "stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: stopped},
+	{Code: standbyCrashed, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
+		Meaning: "The replay on a standby has ended with an error",
+		Remedy: "Repair the cause that `pgsqlms status` quotes; then [clear the " +
+			"failures](recovery.md#clear-failures)",
+		OfNode: crashedStandby},
+	{Code: AgentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
+		Meaning: "The node's agent reports a problem that has no code of its own, such as the reason why its " +
+			"standby does not stream",
+		Remedy: "Follow the text in `pgsqlms status`, and read PostgreSQL's log",
+		OfNode: otherStatus},
+	{Code: "stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
+		Meaning: "PostgreSQL does not run on the node, although it should",
+		Remedy:  "Repair the cause that `pgsqlms status` names" + thenClear,
+		OfNode:  stopped},
 	{Code: "stopped-in-maintenance", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
+		Meaning: "PostgreSQL is stopped, and Pacemaker starts nothing in maintenance mode",
+		Remedy:  "After your work, end maintenance mode",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(v.withoutStatus() && v.State == StateStopped && !d.MeantToStop(v) &&
 				d.InMaintenanceMode() && !d.hasFailed(v.Name),
 				"PostgreSQL does not run there, and under maintenance mode Pacemaker does not start it", "", "")
 		}},
 	{Code: "not-started", Level: LevelWarning, Blocks: BlocksPromotion,
+		Meaning: "Pacemaker does not run PostgreSQL on the node",
+		Remedy:  "`pgsqlms status` on that node",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(d.Live() && v.withoutStatus() && !v.runs && !v.member.Standby && !v.Description.OnlyVotes &&
 				(v.State != StateStopped || d.MeantToStop(v)),
 				"Pacemaker says that PostgreSQL does not run there", "", "pgsqlms status, on "+v.Name)
 		}},
 	{Code: "crashed", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
+		Meaning: "PostgreSQL does not run, and was not shut down",
+		Remedy:  "Read its log. Pacemaker recovers an instance that it monitors",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			found := ReportIf(v.withoutStatus() && v.State == StateCrashed,
 				fmt.Sprintf("PostgreSQL does not run and was not shut down: pg_control says %q", d.Control.State), "",
@@ -92,17 +138,23 @@ var instanceConditions = []Condition{
 			return found
 		}},
 	{Code: "just-started", Level: LevelWarning, Shown: InStatus | InTitle,
+		Meaning: "The standby was started less than 10 s ago, and does not stream yet",
+		Remedy:  "Wait",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			age, young := startedAgo(d, v)
 			return ReportIf(v.withoutStatus() && v.State == StateNotStreaming && young && !v.AwaitsDelay,
 				fmt.Sprintf("the standby was started %.0f s ago, and does not stream yet", age.Seconds()), "", "")
 		}},
 	{Code: "nobody-to-stream-from", Level: LevelWarning, Shown: InStatus,
+		Meaning: "The standby does not stream, because there is no primary",
+		Remedy:  "`pgsqlms explain`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(doesNotStream(d, v) && lacksPrimary(d), "the standby does not stream: there is no primary",
 				"", "")
 		}},
 	{Code: "receiver-hangs", Level: LevelError, Shown: InStatus,
+		Meaning: "The standby's WAL receiver hangs, or its connection is dead",
+		Remedy:  "Check the network and the process `walreceiver`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !doesNotStream(d, v) || lacksPrimary(d) || v.report == nil || !receiverHangs(v.report) {
 				return nil
@@ -114,6 +166,8 @@ var instanceConditions = []Condition{
 					" and the network between; PostgreSQL starts another one when that one ends")
 		}},
 	{Code: "not-streaming", Level: LevelError, Shown: InStatus,
+		Meaning: "The standby does not stream from the primary",
+		Remedy:  "See [A standby does not stream](troubleshooting.md#a-standby-does-not-stream)",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			switch {
 			case !doesNotStream(d, v) || lacksPrimary(d) || v.report != nil && receiverHangs(v.report):
@@ -126,6 +180,8 @@ var instanceConditions = []Condition{
 			return Report("the standby does not stream", "", "read PostgreSQL's log on "+v.Name)
 		}},
 	{Code: "follows-another", Level: LevelError, Shown: InStatus,
+		Meaning: "The standby streams from a server outside the cluster",
+		Remedy:  "If this persists, correct `host` in `primary_conninfo`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !v.withoutStatus() || v.State != StateFollowsAnother {
 				return nil
@@ -141,11 +197,15 @@ var instanceConditions = []Condition{
 					"in primary_conninfo on "+v.Name)
 		}},
 	{Code: "catching-up", Level: LevelWarning, Shown: InStatus | InTitle,
+		Meaning: "The standby is fetching the WAL that it has missed",
+		Remedy:  "Wait",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return ReportIf(v.withoutStatus() && v.State == StateCatchingUp,
 				"the standby catches up with what it has missed", "", "")
 		}},
 	{Code: "silent", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
+		Meaning: "Another node's PostgreSQL does not answer, although Pacemaker says that it runs",
+		Remedy:  "`pgsqlms status` on that node; check the network",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(v.withoutStatus() && v.State == StateSilent && !v.Here,
 				fmt.Sprintf("its instance does not answer, though Pacemaker says that it runs: it has just died, or "+
@@ -153,14 +213,21 @@ var instanceConditions = []Condition{
 				"", "pgsqlms status, on "+v.Name)
 		}},
 	{Code: "starting", Level: LevelWarning, Blocks: BlocksPromotion,
+		Meaning: "The instance is starting",
+		Remedy:  "Wait",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return ReportIf(v.present && v.State == StateStarting && !election.StatusCodeOf(v.status).IsClosed(),
 				"its instance is starting", "", "wait: crm_resource --wait")
 		}},
 	{Code: "instance-unknown", Check: ParametersCheck, Level: LevelError, Shown: InStatus | InCheck,
 		Blocks: BlocksSwitchover | BlocksPromotion,
+		Meaning: "The resource's parameters do not lead to this node's instance, so nothing is known about the " +
+			"instance",
+		Remedy: "Correct the parameter that `pgsqlms status` names",
 		OfNode: unopened},
 	{Code: "silent-here", Level: LevelError, Shown: InStatus | InTitle,
+		Meaning: "This node's PostgreSQL does not answer",
+		Remedy:  "If it is starting, wait. Otherwise read its log",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !v.present || !v.Here || maybe.Failure(d.Local.Err) == nil || d.isUnopened() ||
 				v.State == StateStopped || v.State == stateDiverged {
@@ -179,18 +246,25 @@ var instanceConditions = []Condition{
 			return found
 		}},
 	{Code: "not-known-yet", Level: LevelWarning, Shown: InStatus | InTitle, Blocks: BlocksPromotion,
+		Meaning: "Pacemaker is finding out whether the instance runs, as it does after `pcs resource cleanup`",
+		Remedy:  "Wait",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(canBeCompared(d, v) && !v.runs && !d.CIB.HasHistory(d.Resource.Name, v.Name),
 				"Pacemaker probes the instance again, as after a cleanup or a refresh, and does not know it yet", "",
 				"")
 		}},
 	{Code: "primary-reloaded", Level: LevelWarning, Shown: InStatus | InTitle,
+		Meaning: "After a change of a parameter, Pacemaker shows the primary as unpromoted until its next monitor",
+		Remedy:  "Wait",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(isReloaded(d, v),
 				"Pacemaker has reloaded the primary's parameters, and shows it as unpromoted until its next monitor",
 				"", "")
 		}},
 	{Code: "primary-by-hand", Level: LevelError, Shown: InStatus,
+		Meaning: "PostgreSQL is a primary, but Pacemaker has not promoted it",
+		Remedy: "Unless Pacemaker is changing the primary right now, see [Two " +
+			"primaries](troubleshooting.md#two-primaries)",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			role := crm.RoleStopped
 			if v.runs {
@@ -203,6 +277,8 @@ var instanceConditions = []Condition{
 				"", ifMonitored(d, v, "wait for the transition; one promoted by hand is stopped at its next monitor"))
 		}},
 	{Code: "standby-by-hand", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
+		Meaning: "PostgreSQL is a standby, but Pacemaker regards it as promoted",
+		Remedy:  "Wait: Pacemaker recovers an instance that it monitors",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(canBeCompared(d, v) && v.report.InRecovery && v.runs && v.instance.Role == crm.RolePromoted,
 				"PostgreSQL is a standby there, and Pacemaker says that it is promoted: a transition is under way, "+
@@ -211,12 +287,16 @@ var instanceConditions = []Condition{
 					"wait for the transition, or for the next monitor, at which Pacemaker recovers it"))
 		}},
 	{Code: "unknown-to-pacemaker", Level: LevelError, Shown: InStatus,
+		Meaning: "A standby is running, but Pacemaker regards it as stopped",
+		Remedy:  "`crm_resource --refresh -r RESOURCE --node NODE`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(canBeCompared(d, v) && wasProbed(d, v) && v.report.InRecovery && !v.runs,
 				"PostgreSQL runs there, and Pacemaker does not know",
 				"", "crm_resource --refresh -r "+shell.Word(d.Resource.Name)+" --node "+shell.Word(v.Name))
 		}},
 	{Code: InstanceBlocked, Check: "managed", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
+		Meaning: "After a failure, Pacemaker has blocked the instance, and does not try to recover it",
+		Remedy:  "Repair the cause" + thenClear,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(v.present && v.instance.Blocked, "Pacemaker has given the instance up (blocked)",
 				"an instance that Pacemaker manages", Cleanup(d.Resource.Name, v.Name))
@@ -227,6 +307,8 @@ var instanceConditions = []Condition{
 				"an instance that runs", Cleanup(d.Resource.Name, v.Name))
 		}},
 	{Code: "unmanaged", Check: "managed", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
+		Meaning: "The instance is unmanaged, so Pacemaker does not recover it",
+		Remedy:  "After your work, remove the meta attribute `is-managed`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(v.present && v.runs && !v.instance.Managed && !v.instance.Blocked &&
 				!v.member.Maintenance && !d.InMaintenanceMode(),
@@ -248,15 +330,24 @@ var instanceConditions = []Condition{
 			return AsExpected(v.Name + ": no instance runs there")
 		}},
 	{Code: "under-way", Check: "transition", Level: LevelWarning, Shown: InStatus | InTitle, Blocks: BlocksFailover,
+		Meaning: "Pacemaker is running an action on the instance",
+		Remedy:  "Wait",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return ReportIf(v.present && v.instance.UnderWay(), v.instance.Pending+": Pacemaker is at work there",
 				"nothing under way", "wait: crm_resource --wait")
 		}},
 	{Code: "failed-too-often", Level: LevelError, Blocks: BlocksPromotion,
+		Meaning: "PostgreSQL has failed on the node too often, or has failed to start, so Pacemaker does not start " +
+			"it there again",
+		Remedy: "Repair the cause" + thenClear,
 		OfNode: func(d *Diagnosis, v *Node) []Case { return failedTooOften(d, v) }},
 	{Code: RestartedAfterCrash, Level: LevelWarning, Shown: InStatus,
-		OfNode: func(d *Diagnosis, v *Node) []Case { return restartedAfterCrash(d, v) }},
+		Meaning: "PostgreSQL has crashed, and was started again",
+		Remedy:  "Find the cause in PostgreSQL's log and in the kernel's log" + thenClear,
+		OfNode:  func(d *Diagnosis, v *Node) []Case { return restartedAfterCrash(d, v) }},
 	{Code: "not-asked", Level: LevelUnknown, Shown: InStatus,
+		Meaning: "The instance could not be queried from here",
+		Remedy:  "`pgsqlms status` on that node",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !v.present || v.report != nil || v.Here || d.NoInstance || v.State == StateSilent ||
 				v.Role == RoleNone && v.State != StateUnknown {
@@ -270,6 +361,8 @@ var instanceConditions = []Condition{
 				"); only that node knows which settings wait for a restart", "", "pgsqlms status, on "+v.Name)
 		}},
 	{Code: "no-right-to-see", Level: LevelUnknown, Shown: InStatus,
+		Meaning: "The role that queried the instance lacks the right to see the state of replication",
+		Remedy:  "Grant it `pg_monitor` on the primary",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !v.hasAnswered() || v.report.UnprivilegedRole == "" {
 				return nil
@@ -279,6 +372,8 @@ var instanceConditions = []Condition{
 				GrantMonitor(d.Resource, d.Primary, v.report.UnprivilegedRole))
 		}},
 	{Code: "restart-pending", Level: LevelWarning, Shown: InStatus,
+		Meaning: "Changed settings need a restart",
+		Remedy:  "`pgsqlms restart --pending`",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return ReportIf(v.hasAnswered() && len(v.PendingRestart) > 0, "changed settings need a restart: "+
 				strings.Join(v.PendingRestart, ", "), "", "pgsqlms restart --pending")
@@ -295,6 +390,9 @@ var instanceConditions = []Condition{
 			return Report(text, "at most "+console.Bytes(maxTargetReplay)+": the promotion waits for it", "wait")
 		}},
 	{Code: "replay-paused", Check: "replay", Level: LevelError, Shown: InStatus, Blocks: BlocksMoveTo | BlocksReplay,
+		Meaning: "The standby receives WAL, but does not apply it",
+		Remedy: "If `pgsqlms status` names a setting that is lower than the primary's, raise that setting and " +
+			"restart the standby. Otherwise run `select pg_wal_replay_resume()`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			switch {
 			case !v.hasAnswered():
@@ -306,6 +404,8 @@ var instanceConditions = []Condition{
 			return Report(why+": it receives WAL and does not apply it", "no pause", todo)
 		}},
 	{Code: "much-to-replay", Level: LevelWarning, Shown: InStatus,
+		Meaning: "The standby has 16 MB or more to replay, which would delay its promotion",
+		Remedy:  "If this persists, check its disk and its long queries",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			if !v.hasAnswered() || v.ToReplayBytes == nil || *v.ToReplayBytes < muchToReplay ||
 				v.Description.DelaySeconds > 0 {
@@ -505,25 +605,41 @@ const wasRefused = "a promotion or a switchover of it was refused, and it has no
 // scoreConditions explain a promotion score with which a node cannot be promoted.
 var scoreConditions = []Condition{
 	ofScore("no-score", LevelError, func(_ *Diagnosis, v *Node) bool { return v.Score == nil },
-		"it cannot be promoted, and a primary without one is demoted", "wait for the primary's next monitors"),
+		"it cannot be promoted, and a primary without one is demoted",
+		"wait for the primary's next monitors").explained(
+		"The node has no promotion score, so it cannot become or stay the primary",
+		"Wait for the primary's next monitors"),
 	ofScore("score-banned", LevelError, func(_ *Diagnosis, v *Node) bool {
 		return v.ScoreOrNegative() <= election.ScoreBanned
 	},
-		wasRefused, "repair its streaming: pgsqlms status, on the node"),
+		wasRefused, "repair its streaming: pgsqlms status, on the node").explained(
+		"The node has not streamed since its promotion was refused, or a switchover to it was cancelled. The code "+
+			"also appears while the node's promotion waits for a vote",
+		"If there is no primary, run `pgsqlms explain`. Otherwise run `pgsqlms status` on that node, to see why it "+
+			"does not stream"),
 	ofScore("score-held", LevelError, func(_ *Diagnosis, v *Node) bool {
 		return v.ScoreOrNegative() == election.ScoreSuspended
 	},
-		"an election waits for another node's vote", "bring that node back: pgsqlms explain names it"),
+		"an election waits for another node's vote", "bring that node back: pgsqlms explain names it").explained(
+		"The node cannot be promoted while an election waits",
+		"Bring back the node that `pgsqlms explain` names"),
 	ofScore("score-not-ready", LevelError, func(_ *Diagnosis, v *Node) bool {
 		return v.ScoreOrNegative() == election.ScoreNotReady && !v.hasCaughtUp()
 	},
-		"it lags more than maxlag, or is being set up", "wait until it has caught up"),
+		"it lags more than maxlag, or is being set up", "wait until it has caught up").explained(
+		"The standby lags by more than `maxlag`, or is being set up",
+		"Wait until it has caught up"),
 	ofScore("score-of-not-streaming", LevelError, func(_ *Diagnosis, v *Node) bool {
 		return v.unseenByPrimary() && v.State != StateStreaming
 	},
 		"the primary did not find it streaming",
-		"wait for the primary's next monitor; if it stays, read PostgreSQL's log on the node"),
+		"wait for the primary's next monitor; if it stays, read PostgreSQL's log on the node").explained(
+		"The primary's last monitor did not find the standby streaming",
+		"If this persists, read the standby's log"),
 	{Code: "streams-from-standby", Level: LevelError, Shown: InStatus,
+		Meaning: "The standby streams from a standby that is not its configured upstream, and cannot be promoted",
+		Remedy: "In its `primary_conninfo`, name either the virtual IP, or all other nodes with " +
+			"`target_session_attrs=primary` (`read-write` before PostgreSQL 14)",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return v.explainScore(v.unseenByPrimary() && v.State == StateStreaming && followsStandby(d, v),
 				"it streams from "+v.Upstream+", and "+d.Primary+
@@ -534,8 +650,13 @@ var scoreConditions = []Condition{
 	ofScore(scoreOutdated, LevelWarning, func(d *Diagnosis, v *Node) bool {
 		return v.unseenByPrimary() && v.State == StateStreaming && !followsStandby(d, v) ||
 			v.ScoreOrNegative() == election.ScoreNotReady && v.hasCaughtUp()
-	}, "it did not stream, or had not caught up, at the primary's last monitor; the next monitor checks again", ""),
+	}, "it did not stream, or had not caught up, at the primary's last monitor; the next monitor checks again",
+		"").explained(
+		"The standby streams, but at the primary's last monitor it did not stream or had not caught up",
+		"Wait for the next monitor"),
 	{Code: "score", Level: LevelWarning, Blocks: BlocksPromotion, // status shows the cause instead
+		Meaning: "The standby does not stream, so its score forbids a promotion",
+		Remedy:  "`pgsqlms status` shows the cause",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			meaning := "the primary did not find it streaming"
 			if v.ScoreOrNegative() == election.ScoreBanned || v.ScoreOrNegative() == election.ScoreBannedSuspended {

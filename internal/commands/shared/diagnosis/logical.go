@@ -22,12 +22,23 @@ const (
 
 // logicalConditions concern the logical slots that a change of the primary has lost, or would lose.
 var logicalConditions = []Condition{
-	{Code: SlotLeftBehind, Check: LogicalCheck, Level: LevelWarning, Shown: InStatus, OfNode: slotsLeftBehind},
+	{Code: SlotLeftBehind, Check: LogicalCheck, Level: LevelWarning, Shown: InStatus,
+		Meaning: "A standby has a logical slot from its time as the primary",
+		Remedy:  "Drop the slot there",
+		OfNode:  slotsLeftBehind},
 	{Code: "logical-slot-at-risk", Check: LogicalCheck, Level: LevelWarning, Shown: InStatus | InAlerts,
-		Find: func(d *Diagnosis) []Case { return d.slotsAtRisk(true) }},
+		Meaning: "A failover would lose a logical slot that could survive it",
+		Remedy:  "Give the slot `failover = true`, or let the standby [copy it](topologies.md#logical-replication)",
+		Find:    func(d *Diagnosis) []Case { return d.slotsAtRisk(true) }},
 	{Code: "logical-slot-unprotected", Check: LogicalCheck, Level: LevelWarning, Shown: InStatus,
+		Meaning: "A failover would lose a logical slot: PostgreSQL is older than 17, or the slot lacks `failover = " +
+			"true` and `logical_failover` is `false`",
+		Remedy: "Upgrade PostgreSQL, or give the slot `failover = true`. Otherwise re-create the slot after a " +
+			"failover",
 		Find: func(d *Diagnosis) []Case { return d.slotsAtRisk(false) }},
 	{Code: "logical-failover-unused", Check: LogicalCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Meaning: "`logical_failover=true` has no effect",
+		Remedy:  "Use PostgreSQL 17 or newer, leave `slots` on, and leave `synchronized_standby_slots` to the agent",
 		Find: func(d *Diagnosis) []Case {
 			why, todo := d.whyNoLogicalFailover()
 			return ReportIf(survey.Parameters(d.Resource).LogicalFailoverSet && why != "",

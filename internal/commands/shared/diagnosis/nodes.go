@@ -17,7 +17,9 @@ var nodeConditions = slices.Concat(machineConditions, instanceConditions, scoreC
 
 var machineConditions = []Condition{
 	{Code: NodeLost, Check: "node", Level: LevelError, Shown: InStatus,
-		Blocks: blocksUse | BlocksPromotion | BlocksFailover,
+		Blocks:  blocksUse | BlocksPromotion | BlocksFailover,
+		Meaning: "The node is lost and not fenced yet, so it may still write",
+		Remedy:  "Wait for the fencing, which needs a quorum. If it fails, repair the device",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !v.member.Unclean {
 				return nil
@@ -25,6 +27,9 @@ var machineConditions = []Condition{
 			return inBrief("the node is lost", lostNode(d, v.Name))
 		}},
 	{Code: "node-offline", Check: "node", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
+		Meaning: "The node is down or cut off, or does not run Pacemaker",
+		Remedy: "Check the machine; then `pcs cluster start NODE`. If it is lost for good, [replace " +
+			"it](nodes.md#replace-a-node)",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !d.Live() || v.member.Unclean || v.State != StateOffline {
 				return nil
@@ -32,23 +37,31 @@ var machineConditions = []Condition{
 			return offlineNode(d, v.Name)
 		}},
 	{Code: "pacemaker-down", Check: "node", Level: LevelWarning, Blocks: blocksUse | BlocksPromotion,
+		Meaning: "Pacemaker does not run on the node, or is still starting",
+		Remedy:  "`pcs cluster start NODE`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			m := v.member
 			return ReportIf(d.Live() && !m.Unclean && !m.Online && v.State != StateOffline && v.State != StateJoining,
 				"Pacemaker does not run on the node, or is still starting", "online", startNodes(v.Name))
 		}},
 	{Code: "node-joining", Check: "node", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
+		Meaning: "Corosync runs on the node, but Pacemaker is stopped or still starting",
+		Remedy:  "If this persists, `pcs cluster start NODE`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(d.Live() && !v.member.Unclean && v.member.Pending && v.State == StateJoining,
 				"Corosync runs on the node, but Pacemaker does not, or is still starting", "online", startNodes(v.Name))
 		}},
 	{Code: "node-in-standby", Check: "node", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
+		Meaning: "The node is in standby mode, and runs nothing",
+		Remedy:  "After your work, `pcs node unstandby NODE`",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return ReportIf(v.present && v.member.Standby && !v.Description.OnlyVotes,
 				"the node is in standby mode: it runs nothing", "online", Unstandby(v.Name))
 		}},
 	{Code: "node-in-maintenance", Check: "node", Level: LevelWarning, Shown: InStatus,
-		Blocks: blocksUse | BlocksPromotion,
+		Blocks:  blocksUse | BlocksPromotion,
+		Meaning: "The node is in maintenance mode, so Pacemaker neither monitors nor recovers anything on it",
+		Remedy:  "After your work, `pcs node unmaintenance NODE`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(v.present && v.member.Maintenance && !d.InMaintenanceMode(),
 				"the node is in maintenance mode: Pacemaker watches and recovers nothing there",

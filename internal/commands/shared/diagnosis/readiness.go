@@ -26,19 +26,35 @@ const (
 // none of it.
 var readinessConditions = []Condition{
 	{Code: loginRefused, Check: "replication", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService,
-		Find: refusedLogins},
+		Meaning: "A node would be unable to log in as a standby after a switchover, a failover or a restart",
+		Remedy:  "Correct the password, role, certificate or `pg_hba.conf`, as `pgsqlms status` says",
+		Find:    refusedLogins},
 	{Code: "locale-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService,
-		OfNode: missingLocales},
+		Meaning: "The node lacks a database's locale, so clients cannot connect to that database there",
+		Remedy:  "Install the locale; if this persists, `pgsqlms restart NODE`",
+		OfNode:  missingLocales},
 	{Code: "library-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck,
-		Blocks: BlocksService, OfNode: missingLibraries},
+		Blocks:  BlocksService,
+		Meaning: "The node lacks a library that a database or a role uses",
+		Remedy:  "Install its package",
+		OfNode:  missingLibraries},
 	{Code: "libraries-differ", Check: readinessCheck, Level: LevelWarning, Shown: InStatus | InCheck,
-		Blocks: WarnsSwitchover, OfNode: differentLibraries},
-	{Code: "nodes-differ-in-sort-order", Check: NodesCheck, Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
 		Blocks: WarnsSwitchover,
+		Meaning: "The node lacks a library that another node has. The first ten databases do not use the library, " +
+			"but the other databases were not checked",
+		Remedy: "Install the same packages on all nodes",
+		OfNode: differentLibraries},
+	{Code: "nodes-differ-in-sort-order", Check: NodesCheck, Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
+		Blocks:  WarnsSwitchover,
+		Meaning: "Collation versions differ, so a promotion can corrupt indexes on text",
+		Remedy:  "Run the same system release on all nodes. Until then, `REINDEX` after each change of the primary",
 		Find: func(d *Diagnosis) []Case {
 			return append(sortOrders(d, readiness.Libc, "the C library"), sortOrders(d, readiness.ICU, "ICU")...)
 		}},
 	{Code: NotSelfTested, Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover,
+		Meaning: "The node's agent has not reported on disk space, libraries and logins. The instance has just " +
+			"started, or the node runs PAF",
+		Remedy: "`pgsqlms check` on that node",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			_, err := d.Readiness.Published.Get()
 			tested := v.Here || d.SelfTestOf(v.Name).Libraries != nil
@@ -48,7 +64,9 @@ var readinessConditions = []Condition{
 				"a report", "pgsqlms check, on "+v.Name)
 		}},
 	{Code: "readiness-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck,
-		Blocks: BlocksSwitchover | BlocksService,
+		Blocks:  BlocksSwitchover | BlocksService,
+		Meaning: "The reports on disk space, libraries and logins could not be read",
+		Remedy:  askAgain,
 		Find: func(d *Diagnosis) []Case {
 			return slices.Concat(
 				Unanswered("the disk space, libraries and logins of the other nodes", d.Readiness.Published.Failure(),
@@ -56,7 +74,9 @@ var readinessConditions = []Condition{
 				Unanswered("the disk space, libraries and logins of this node", d.Readiness.OwnErr, askLonger))
 		}},
 	{Code: "libraries-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck,
-		Blocks: BlocksService,
+		Blocks:  BlocksService,
+		Meaning: "The node lacks a library, and it is not known whether a database uses it",
+		Remedy:  "Install the primary's packages, or raise `--query-timeout`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			lacking := d.LibrariesLacking(v.Name)
 			if len(lacking) == 0 {
@@ -67,9 +87,13 @@ var readinessConditions = []Condition{
 				"install the same packages on "+v.Name+" as on "+d.NodeWithLibrary(lacking[0])+"; or "+askLonger)
 		}},
 	{Code: LoginUnanswered, Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover,
-		OfNode: unansweredLogins},
+		Meaning: "The node did not answer a standby's test login, or had no free WAL sender",
+		Remedy:  "`pgsqlms check` on that standby",
+		OfNode:  unansweredLogins},
 	{Code: "locales-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck,
-		Blocks: BlocksService,
+		Blocks:  BlocksService,
+		Meaning: "It is not known whether the node has the databases' locales",
+		Remedy:  "Raise `--query-timeout`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return Unanswered("whether it has the locales of the databases",
 				d.Readiness.Locales[v.Name].Failure(), askLonger)

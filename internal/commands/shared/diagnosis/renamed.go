@@ -12,7 +12,12 @@ import (
 const RecordOfOtherNodes Code = "record-of-other-nodes"
 
 var renamedConditions = []Condition{
-	{Code: RecordOfOtherNodes, Level: LevelError, Shown: InStatus, Blocks: BlocksFailover, Find: recordOfOtherNodes},
+	{Code: RecordOfOtherNodes, Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
+		Meaning: "The election waits for a server that the promotion record names, but that is not a node of this " +
+			"cluster, for example after nodes were renamed",
+		Remedy: "Start PostgreSQL on all nodes; then [force a promotion](recovery.md#force-a-promotion). But if " +
+			"that server is a WAL receiver such as Barman, add it to `sync_outsiders` instead",
+		Find: recordOfOtherNodes},
 }
 
 // unknownRecordNodes returns the nodes that the record makes an election wait for, but that the cluster does not have.

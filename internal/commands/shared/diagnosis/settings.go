@@ -14,6 +14,8 @@ const ConfigCheck = "configuration"
 // settingConditions concern the settings that `pgsqlms config` has set for all nodes.
 var settingConditions = []Condition{
 	{Code: "settings-unreadable", Check: ConfigCheck, Level: LevelError, Shown: InStatus | InCheck,
+		Meaning: "The parameter `settings` cannot be parsed, so no node applies it",
+		Remedy:  "Correct [the parameter](reference.md#settings)",
 		Find: func(d *Diagnosis) []Case {
 			if _, err := d.Wanted(); err != nil {
 				return Report("no node applies the parameter "+metadata.Settings+": "+err.Error(),
@@ -24,6 +26,8 @@ var settingConditions = []Condition{
 			return nil
 		}},
 	{Code: "setting-refused", Check: ConfigCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
+		Meaning: "The node cannot apply a setting or a rule of `pgsqlms config`",
+		Remedy:  "Repair the cause there, or [take the change back](configuration.md)",
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			refused, _ := missingSettings(d, v)
 			if why, is := refused[settings.Access]; is {
@@ -40,7 +44,9 @@ var settingConditions = []Condition{
 			return found
 		}},
 	{Code: "setting-not-applied", Check: ConfigCheck, Level: LevelWarning, Shown: InStatus | InCheck,
-		Blocks: WarnsSwitchover,
+		Blocks:  WarnsSwitchover,
+		Meaning: "The node has not applied a change of `pgsqlms config` yet",
+		Remedy:  "If this persists, read the agent's warnings in Pacemaker's log there. PAF applies no settings",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			_, waiting := missingSettings(d, v)
 			return ReportIf(len(waiting) > 0, "the cluster's change of "+settings.Described(waiting...)+
@@ -48,6 +54,8 @@ var settingConditions = []Condition{
 				NotAppliedToDo(v.Name))
 		}},
 	{Code: NotFollowed, Check: ConfigCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
+		Meaning: "The node lacks a change of the primary's configuration, and ranks last",
+		Remedy:  "[Resolve the conflict, or repair the cause](configuration.md#if-a-node-does-not-follow)",
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			for _, p := range d.SelfTestOf(v.Name).Unfollowed {
 				toDo := d.followToDo(v.Name, p)

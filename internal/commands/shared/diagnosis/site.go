@@ -25,11 +25,15 @@ const SiteRisk rolechanges.Risk = "the other site was promoted without them"
 // siteConditions concern a cluster that is the standby of a primary at another site.
 var siteConditions = []Condition{
 	{Code: "standby-site", Check: "primary", Level: LevelWarning, Blocks: BlocksFailover,
+		Meaning: "This cluster follows another site, so no node is promoted",
+		Remedy:  "Nothing, unless it is to become [the active site](second-site.md)",
 		Find: OfStandbySite(func(_ *Diagnosis, address string) []Case {
 			return Report("this cluster is the standby of the site at "+address, "",
 				"nothing, unless it is to be the active site: pgsqlms site promote")
 		})},
 	{Code: "site-change-unfinished", Check: "site", Level: LevelError, Shown: InStatus | InCheck,
+		Meaning: "`pgsqlms site` is running, or was interrupted",
+		Remedy:  "If it was interrupted, run it again",
 		Find: func(d *Diagnosis) []Case {
 			banned, led := d.FollowedSite(), survey.Parameters(d.Resource).RemotePrimary
 			todo := "pgsqlms site follow " + shell.Word(cmp.Or(banned, led)) + ", or pgsqlms site promote"
@@ -44,6 +48,8 @@ var siteConditions = []Condition{
 				"the same site", "wait if the command still runs; otherwise, "+todo)
 		}},
 	{Code: SiteNoPrimary, Check: "site", Level: LevelError, Shown: InStatus | InCheck,
+		Meaning: "The other site's address leads to a standby, or to the wrong server",
+		Remedy:  "Check the address. If neither site is active, [promote one](second-site.md)",
 		Find: OfStandbySite(func(d *Diagnosis, _ string) []Case {
 			switch {
 			case d.Site.IsPrimary():
@@ -57,8 +63,12 @@ var siteConditions = []Condition{
 				"pgsqlms site promote, at the site that is to be the active one")
 		})},
 	{Code: SiteUnreachable, Check: "site", Level: LevelError, Shown: InStatus | InCheck,
-		Find: OfStandbySite(siteUnreachable)},
+		Meaning: "The other site's primary cannot be queried",
+		Remedy:  "Check the link, and `pg_hba.conf` there. Promote this site only if that primary is lost or stopped",
+		Find:    OfStandbySite(siteUnreachable)},
 	{Code: "site-not-followed", Check: "site", Level: LevelError, Shown: InStatus | InCheck,
+		Meaning: "The node streams, but not from the other site's primary",
+		Remedy:  "If this persists, read the agent's log there",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(v.hasAnswered() && v.State == StateStreaming && d.isUnknownToSite(v.Name),
 				"it streams from "+v.Upstream+", and the primary at "+d.Site.Host+" has no connection from it",
@@ -67,6 +77,9 @@ var siteConditions = []Condition{
 					"agent's log on "+v.Name)
 		}},
 	{Code: "site-behind", Check: "site", Level: LevelError, Shown: InStatus | InCheck,
+		Meaning: "The node has WAL that the other site's primary lacks",
+		Remedy: "Make sure that the server at the other site is really its current primary. Save the rows that " +
+			"only this node has, and then run `pgsqlms rejoin`",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !d.IsPastSite(v.Name) {
 				return nil
@@ -78,6 +91,8 @@ var siteConditions = []Condition{
 				"make sure that this is the other site's current primary; then pgsqlms rejoin, on "+v.Name)
 		}},
 	{Code: "site-confirms-commits", Check: "site", Level: LevelWarning, Shown: InStatus | InCheck,
+		Meaning: "The other site counts this node as a synchronous standby",
+		Remedy:  "Give the sites different node names, and list only a site's own nodes as synchronous",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(d.Site.IsPrimary() && slices.Contains([]string{"sync", "quorum", "potential"}, v.Sync),
 				"the other site's primary counts it as a synchronous standby: a failover there may lose the commits "+

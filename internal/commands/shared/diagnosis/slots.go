@@ -8,6 +8,9 @@ import (
 
 var slotConditions = []Condition{
 	{Code: "slots-refused", Check: "kept WAL", Level: LevelWarning, Shown: InStatus | InCheck,
+		Meaning: "`slots=true` is set, but the agent makes no slots, because nothing limits the WAL that they would " +
+			"keep",
+		Remedy: "Set `max_slot_wal_keep_size`, which needs PostgreSQL 13 or newer",
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			asked := d.ManagesSlots() && d.Resource.Params[metadata.Slots] != "" // the default yields to PostgreSQL
 			if !asked || !v.hasAnswered() || query.SlotsBounded(v.report.SlotLimit) {
@@ -25,7 +28,10 @@ var slotConditions = []Condition{
 				Psql(d.Resource, v.Name, "alter system set "+query.SlotLimitSetting+" = '10GB'")+"; then "+
 					Psql(d.Resource, v.Name, "select pg_reload_conf()"))
 		}},
-	{Code: "slot-invalidated", Check: "kept WAL", Level: LevelError, Shown: InStatus, OfNode: usersLostSlots},
+	{Code: "slot-invalidated", Check: "kept WAL", Level: LevelError, Shown: InStatus,
+		Meaning: "A replication slot of yours is lost, so its consumer cannot go on",
+		Remedy:  "Drop the slot, and have its consumer start over",
+		OfNode:  usersLostSlots},
 }
 
 // usersLostSlots reports the lost slots whose consumers cannot go on. The agent re-creates its own, and on a standby

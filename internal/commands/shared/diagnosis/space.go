@@ -18,8 +18,14 @@ const (
 )
 
 var spaceConditions = []Condition{
-	{Code: diskSpace, Also: []Code{inodes}, Check: SpaceCheck, Shown: InStatus | InCheck | InAlerts,
-		Blocks: WarnsSwitchover,
+	{Code: diskSpace, Check: SpaceCheck, Shown: InStatus | InCheck | InAlerts, Blocks: WarnsSwitchover,
+		Also: []Condition{{
+			Code:    inodes,
+			Meaning: "A volume has less than 5 % of its inodes free",
+			Remedy:  "Remove files that are not PostgreSQL's, or enlarge the volume",
+		}},
+		Meaning: "A volume has less than 15 % free. Below 5 %, the notice becomes a problem",
+		Remedy:  "Free some space, or enlarge the volume. Remove nothing in `pg_wal`",
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			if v.Here && d.Details.Asked { // check has measured it just now
 				return nil

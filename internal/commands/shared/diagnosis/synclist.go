@@ -20,6 +20,8 @@ const ListFixed Code = "sync-fixed"
 
 var listConditions = []Condition{
 	{Code: ListFixed, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck,
+		Meaning: "`start_opts` sets `synchronous_standby_names`, so the agent cannot manage it",
+		Remedy:  "Remove that option; then `pgsqlms restart`",
 		Find: func(d *Diagnosis) []Case {
 			const name = "synchronous_standby_names"
 			mode := survey.Parameters(d.Resource).Sync
@@ -41,13 +43,17 @@ var listConditions = []Condition{
 			return nil
 		}},
 	{Code: CommitLowered, Check: "synchronous", Level: LevelError, Shown: InStatus | InCheck,
+		Meaning: "The primary's `synchronous_commit` is below `on`, so a failover can lose acknowledged commits",
+		Remedy:  "Set it to `on`. The problem ends when the standbys have the commits of that time",
 		Find: func(d *Diagnosis) []Case {
 			risk := settings.Caution(query.CommitSetting, d.Record.Lowered)
 			return ReportOn(d.Record.Node, ReportIf(risk != "", risk, ExpectedCommit, CommitToDo(d.Resource)))
 		}},
 	{Code: "too-few-for-quorum", Check: "synchronous", Level: LevelWarning, Shown: InCheck, Find: tooFewForQuorum},
 	{Code: BadSyncStandbys, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck,
-		Find: syncStandbysProblem},
+		Meaning: "`sync_standbys` has no effect, cannot be parsed, or does not fit the nodes",
+		Remedy:  "Correct [the parameter](reference.md#sync_standbys)",
+		Find:    syncStandbysProblem},
 }
 
 // CommitLowered is the code of a primary whose commits are meant to be synchronous, and do not wait for a standby.

@@ -20,6 +20,9 @@ const OutsiderCheck = "outsiders"
 
 var syncOutsiderConditions = []Condition{
 	{Code: "outsider-is-node", Check: OutsiderCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Meaning: "`sync_outsiders` names a node of the cluster. That has no effect, because the parameter is for " +
+			"standbys outside the cluster",
+		Remedy: "Remove that name",
 		Find: func(d *Diagnosis) []Case {
 			nodes := slices.DeleteFunc(survey.Parameters(d.Resource).SyncOutsiders, func(name string) bool {
 				return slices.Contains(d.Outsiders(), name)
@@ -30,8 +33,14 @@ var syncOutsiderConditions = []Condition{
 				SetParameter(d.Resource, metadata.SyncOutsiders, strings.Join(d.Outsiders(), ",")))
 		}},
 	{Code: "outsider-unready", Check: OutsiderCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Meaning: "A receiver in `sync_outsiders` does not stream, or does not flush each commit",
+		Remedy: "Start the receiver. If it runs but does not flush, restart it while it is listed in " +
+			"`synchronous_standby_names`",
 		Find: unreadyOutsiders},
 	{Code: "slot-receiver-away", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
+		Meaning: "Nothing streams from a slot of `permanent_slots`, so its archive gets no WAL",
+		Remedy: "Start the receiver. After [a restore](restore.md#point-in-time-recovery), Barman needs `barman " +
+			"receive-wal --reset`",
 		Find: absentReceivers},
 }
 

@@ -20,14 +20,23 @@ const NoSuccessor Code = "no-successor"
 
 // topologyConditions concern nodes that are not equal.
 var topologyConditions = []Condition{
-	{Code: "never-primary", Check: "target", Level: LevelWarning, Blocks: BlocksPromotion, OfNode: neverPrimary},
+	{Code: "never-primary", Check: "target", Level: LevelWarning, Blocks: BlocksPromotion,
+		Meaning: "The node must not be promoted: it is a delayed standby, a constraint forbids its promotion, or it " +
+			"has no PostgreSQL",
+		Remedy: "Choose another node, or remove the delay or the ban",
+		OfNode: neverPrimary},
 	{Code: "awaits-delay", Level: LevelWarning, Shown: InStatus,
+		Meaning: "The delayed standby streams only after replaying the WAL that it holds",
+		Remedy:  "Wait",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return ReportIf(v.AwaitsDelay,
 				"the delayed standby streams when it has replayed the WAL that it holds, within "+
 					console.Duration(v.Description.Delay()), "", "")
 		}},
 	{Code: "delay-on-primary", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Meaning: "The primary has a `recovery_min_apply_delay`. After its next start it would be a delayed standby, " +
+			"which is never promoted",
+		Remedy: "Set the delay to 0 on the primary, and reload",
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return ReportIf(v.hasAnswered() && !v.report.InRecovery && v.report.ApplyDelay > 0,
 				"the primary has a recovery_min_apply_delay: after its next start it is a delayed standby, and is "+
@@ -35,6 +44,8 @@ var topologyConditions = []Condition{
 				"0 on a node that can be promoted", "set recovery_min_apply_delay = 0 on "+v.Name+", then reload")
 		}},
 	{Code: "wrong-node-attribute", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Meaning: "A node attribute has a wrong value, and counts as not set",
+		Remedy:  "Correct or delete [the attribute](topologies.md#node-attributes)",
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			for _, m := range d.Topology.Node(v.Name).Mistakes {
 				attribute := shell.Line("crm_attribute", "-t", "nodes", "-N", v.Name, "-n", m.Attribute)
@@ -46,10 +57,18 @@ var topologyConditions = []Condition{
 			return found
 		}},
 	{Code: "unknown-node-attribute", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck,
-		OfNode: unknownAttributes},
-	{Code: NoSuccessor, Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck, Find: noSuccessor},
+		Meaning: "A node attribute has an unknown name, and no effect",
+		Remedy:  "Rename or delete it",
+		OfNode:  unknownAttributes},
+	{Code: NoSuccessor, Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Meaning: "No other node can be promoted, so there is no failover",
+		Remedy:  "Remove a ban or a delay, or add a node",
+		Find:    noSuccessor},
 	{Code: "too-few-may-confirm", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck,
-		Find: tooFewMayConfirm},
+		Meaning: "Too few standbys can acknowledge commits, because delayed standbys and nodes with the attribute " +
+			"`nosync` are left out",
+		Remedy: "Remove a `nosync` or a delay, or add a node",
+		Find:   tooFewMayConfirm},
 	{Code: "unfit-standby-listed", Check: "synchronous", Level: LevelWarning, Shown: InCheck,
 		OfNode: unfitStandbyListed},
 }

@@ -13,6 +13,8 @@ import (
 // voterConditions concern a node that only votes.
 var voterConditions = []Condition{
 	{Code: "no-instance-here", Level: LevelWarning, Shown: InStatus,
+		Meaning: "This node has no PostgreSQL, so the command cannot show lag, slots or settings here",
+		Remedy:  "`pgsqlms status` on another node",
 		Find: func(d *Diagnosis) []Case {
 			return ReportOn(d.Node, ReportIf(d.NoInstance,
 				"this node has no PostgreSQL, and shows only what Pacemaker and the agents know", "",
