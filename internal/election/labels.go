@@ -176,13 +176,13 @@ func (l *labels) rule(label, text string) Rule {
 // attempt parses a rule, a colon, and a list of switch points. In n3:1:n1,n2:5@0/7000000,4@0/5000060 the promotion of
 // n3 began at 0/7000000 on timeline 5. The remaining switch points are the history of timeline 5.
 func (l *labels) attempt(label, text string) Attempt {
-	colon := strings.LastIndexByte(text, ':')
-	if colon < 0 {
+	rule, history, found := strings.CutLast(text, ":")
+	if !found {
 		l.fail("%s=%s: expected primary:number:names:timeline@LSN", label, excerpt.Of(text))
 		return Attempt{}
 	}
-	attempt := Attempt{Rule: l.rule(label, text[:colon])}
-	if points := l.switchPoints(label, text[colon+1:]); len(points) > 0 {
+	attempt := Attempt{Rule: l.rule(label, rule)}
+	if points := l.switchPoints(label, history); len(points) > 0 {
 		last := len(points) - 1
 		attempt.At = wal.Position{Timeline: points[last].Timeline, LSN: points[last].End}
 		attempt.History = wal.History{Timeline: attempt.At.Timeline, Ancestors: slices.Clip(points[:last])}

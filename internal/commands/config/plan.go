@@ -51,10 +51,9 @@ type configPlanner struct {
 // planConfig makes the plan from the facts.
 func planConfig(f configFacts, o configOptions) configPlan {
 	p := configPlanner{
-		configFacts: f, o: o,
+		configFacts: f, o: o, running: procedure.RunningNodes(&f.Survey),
 		Checks: diagnosis.Findings{}, Settings: []settingView{}, Steps: []string{},
 	}
-	p.running = procedure.RunningNodes(&f.Survey)
 	p.checkCluster()
 	p.checkRules()
 	if p.Checks.Count(diagnosis.LevelError) == 0 {

@@ -62,7 +62,7 @@ type part struct {
 
 func (c *collector) add(name, source, text string) {
 	if text != "" {
-		c.parts = append(c.parts, part{Item: Item{Name: name, Source: source}, text: text})
+		c.parts = append(c.parts, part{Name: name, Source: source, text: text})
 	}
 }
 

@@ -13,12 +13,12 @@ func (d Divergence) String() string { return fmt.Sprintf("%s#%d", d.Left, d.Byte
 
 // ParseDivergence parses the text that String returns.
 func ParseDivergence(s string) (Divergence, bool) {
-	at := strings.LastIndexByte(s, '#')
-	if at < 0 {
+	position, size, found := strings.CutLast(s, "#")
+	if !found {
 		return Divergence{}, false
 	}
-	left, err := wal.ParsePosition(s[:at])
-	bytes, err2 := strconv.ParseUint(s[at+1:], 10, 64)
+	left, err := wal.ParsePosition(position)
+	bytes, err2 := strconv.ParseUint(size, 10, 64)
 	return Divergence{Left: left, Bytes: bytes}, err == nil && err2 == nil
 }
 

@@ -254,11 +254,10 @@ func (r *exitReason) Write(p []byte) (int, error) {
 func (r *exitReason) reason() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	text := string(r.text)
-	i := strings.LastIndex(text, exitReasonPrefix)
-	if i < 0 {
+	_, reason, found := strings.CutLast(string(r.text), exitReasonPrefix)
+	if !found {
 		return ""
 	}
-	line, _, _ := strings.Cut(text[i+len(exitReasonPrefix):], "\n")
+	line, _, _ := strings.Cut(reason, "\n")
 	return line
 }
